@@ -3,7 +3,6 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { updateMemoryCore } from "../scripts/build/memory-core.ts";
 import { root } from "../scripts/paths.ts";
-import { longOnly } from "./support/long-only.ts";
 import { runProgram, well } from "./support/program.ts";
 import { runExample } from "./support/sandbox.ts";
 import { tourInOneProcess } from "./support/snippets.ts";
@@ -42,7 +41,7 @@ describe("with stores in shared memory", () => {
 });
 
 // Stores work this way on macOS and Windows. An example leaves out parts that cannot run there, and says so.
-longOnly(describe)("with stores within one process", () => {
+describe("with stores within one process", () => {
   beforeAll(updateMemoryCore, 300_000);
 
   for (const example of examples) {
@@ -57,24 +56,16 @@ describe("the demo", () => {
   const demo = join(root, "examples", "demo", "main.ts");
 
   // The demo has a fixed size of more than a gigabyte.
-  longOnly(test)(
-    "runs with several processes",
-    async () => {
-      const { stdout, code } = await runProgram(demo, root, shared);
-      expect(stdout).toContain("read in place by 5 others");
-      expect({ code, end: stdout.match(/^(Checked|WRONG).*$/m)?.[1] }).toEqual({ code: 0, end: "Checked" });
-    },
-    90_000,
-  );
+  test("runs with several processes", async () => {
+    const { stdout, code } = await runProgram(demo, root, shared);
+    expect(stdout).toContain("read in place by 5 others");
+    expect({ code, end: stdout.match(/^(Checked|WRONG).*$/m)?.[1] }).toEqual({ code: 0, end: "Checked" });
+  }, 90_000);
 
-  longOnly(test)(
-    "runs within one process",
-    async () => {
-      await updateMemoryCore();
-      const { stdout, code } = await runProgram(demo, root, inProcess);
-      expect(stdout).toContain("other parts of the same process");
-      expect({ code, end: stdout.match(/^(Checked|WRONG).*$/m)?.[1] }).toEqual({ code: 0, end: "Checked" });
-    },
-    90_000,
-  );
+  test("runs within one process", async () => {
+    await updateMemoryCore();
+    const { stdout, code } = await runProgram(demo, root, inProcess);
+    expect(stdout).toContain("other parts of the same process");
+    expect({ code, end: stdout.match(/^(Checked|WRONG).*$/m)?.[1] }).toEqual({ code: 0, end: "Checked" });
+  }, 90_000);
 });

@@ -7,7 +7,6 @@ import { Channel } from "../src/channel/index.ts";
 import { Store } from "../src/index.ts";
 import { Lock, listLocks } from "../src/sync/index.ts";
 import { saveAtomically, Transcript } from "./support/hot-program.ts";
-import { longOnly } from "./support/long-only.ts";
 import { installPackage } from "./support/package.ts";
 import { until } from "./support/until.ts";
 import { AppFolder } from "./tasks/app-folder.ts";
@@ -87,7 +86,7 @@ async function checkLoops(form: string): Promise<void> {
 }
 
 test("after three saves, only the newest code gets messages, versions and events", () => checkLoops("sources"), 60_000);
-longOnly(test.each(["bundled", "installed"]))("only the newest code runs if the package is %s", checkLoops, 120_000);
+test.each(["bundled", "installed"])("only the newest code runs if the package is %s", checkLoops, 120_000);
 
 test("a loop stops even if the new code throws or no longer imports the package", async () => {
   await using hot = await start();
@@ -147,61 +146,49 @@ test("top-level permits pass to the new code, and old waiters get none", async (
   await until(() => listLocks(hot.store).every(({ owners }) => owners.length === 0));
 }, 60_000);
 
-longOnly(test)(
-  "a lock in a using block stays until newer code needs it and the grace period is over",
-  async () => {
-    await using hot = await start({ graceMs: 0 });
-    const body = `(async () => {
+test("a lock in a using block stays until newer code needs it and the grace period is over", async () => {
+  await using hot = await start({ graceMs: 0 });
+  const body = `(async () => {
     using lock = await Lock.acquire(store, "held");
     log("holds");
     await store.get("never");
   })()`;
-    await hot.save(body);
-    await hot.save("");
-    await Bun.sleep(120);
-    expect(Lock.tryAcquire(hot.store, "held")).toBeUndefined();
-    await hot.save(body);
-    await hot.output.has("holds v3");
-    await until(() => hot.output.text.includes('still held the lock "held"'));
-  },
-  60_000,
-);
+  await hot.save(body);
+  await hot.save("");
+  await Bun.sleep(120);
+  expect(Lock.tryAcquire(hot.store, "held")).toBeUndefined();
+  await hot.save(body);
+  await hot.output.has("holds v3");
+  await until(() => hot.output.text.includes('still held the lock "held"'));
+}, 60_000);
 
-longOnly(test)(
-  "loops and locks in global variables survive a reload, and a retained channel delivers to the new code",
-  async () => {
-    await using hot = await start();
-    const body = `
+test("loops and locks in global variables survive a reload, and a retained channel delivers to the new code", async () => {
+  await using hot = await start();
+  const body = `
     globalThis.kept ??= open("kept").each(() => log("got kept"));
     globalThis.app ??= { lock: await Lock.acquire(store, "kept"), jobs: open("jobs") };
     globalThis.replaced = app.jobs.each(() => log("got replaced"));
     log("held", app.lock.held)`;
-    for (let i = 0; i < 3; i++) await hot.save(body);
-    await hot.open("kept").send(1);
-    await hot.open("jobs").sendMany([1, 2, 3]);
-    await hot.output.has("got", 4);
-    expect(new Set(hot.output.lines("got"))).toEqual(new Set(["got kept v1", "got replaced v3"]));
-    expect(hot.output.lines("held false")).toEqual([]);
-  },
-  60_000,
-);
+  for (let i = 0; i < 3; i++) await hot.save(body);
+  await hot.open("kept").send(1);
+  await hot.open("jobs").sendMany([1, 2, 3]);
+  await hot.output.has("got", 4);
+  expect(new Set(hot.output.lines("got"))).toEqual(new Set(["got kept v1", "got replaced v3"]));
+  expect(hot.output.lines("held false")).toEqual([]);
+}, 60_000);
 
-longOnly(test)(
-  "old code that restarts its loop, or starts it late, gets no jobs",
-  async () => {
-    await using hot = await start();
-    const body = `(async () => {
+test("old code that restarts its loop, or starts it late, gets no jobs", async () => {
+  await using hot = await start();
+  const body = `(async () => {
     if (version === 2) await store.get("go");
     for (const jobs = open("jobs"); ; ) await (log("starts"), jobs.each(() => log("got")));
   })()`;
-    for (let i = 0; i < 3; i++) await hot.save(body);
-    hot.store.put(1, { name: "go", pin: "name" });
-    await hot.output.has("starts v2");
-    const jobs = hot.open("jobs");
-    await until(() => jobs.receivers === 1);
-    await jobs.sendMany([1, 2, 3, 4]);
-    await hot.output.has("got", 4);
-    expect(new Set(hot.output.lines("got"))).toEqual(new Set(["got v3"]));
-  },
-  60_000,
-);
+  for (let i = 0; i < 3; i++) await hot.save(body);
+  hot.store.put(1, { name: "go", pin: "name" });
+  await hot.output.has("starts v2");
+  const jobs = hot.open("jobs");
+  await until(() => jobs.receivers === 1);
+  await jobs.sendMany([1, 2, 3, 4]);
+  await hot.output.has("got", 4);
+  expect(new Set(hot.output.lines("got"))).toEqual(new Set(["got v3"]));
+}, 60_000);

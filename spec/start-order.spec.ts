@@ -4,7 +4,6 @@ import { AbortedError, NodeUnavailableError, Store } from "../src/index.ts";
 import { Pool } from "../src/tasks/index.ts";
 import { ServeProcess, TestFolder } from "./server/serve.ts";
 import { notAdopted } from "./store/warnings.ts";
-import { longOnly } from "./support/long-only.ts";
 import { runExample } from "./support/sandbox.ts";
 import { examplesOf, type Section } from "./support/snippets.ts";
 
@@ -36,38 +35,25 @@ test("the README's reader may start before its writer", async () => {
   await run("README.md", "reader.ts", [reader, AWAIT_STORE, "$ bun writer.ts", `${show("out")}\n100000 8.5`]);
 }, 120_000);
 
-longOnly(test)(
-  "the tutorial's first server may start before the loader",
-  async () => {
-    const get = '$ curl -s localhost:3000/products/sku-17\n{"name":"chair 17","price":20}';
-    await run("docs/start/tutorial.md", "server.ts", [SERVER, AWAIT_STORE, LOAD, LISTENING, get]);
-  },
-  120_000,
-);
+test("the tutorial's first server may start before the loader", async () => {
+  const get = '$ curl -s localhost:3000/products/sku-17\n{"name":"chair 17","price":20}';
+  await run("docs/start/tutorial.md", "server.ts", [SERVER, AWAIT_STORE, LOAD, LISTENING, get]);
+}, 120_000);
 
 const PROGRAMS = { load: LOAD, server: SERVER, serve: "$ bun plasmid serve shop --workers 1 --modules . &\n… ready …" };
 
-for (const [register, ...order] of [
-  [test, "server", "serve", "load"],
-  [longOnly(test), "server", "load", "serve"],
-  [longOnly(test), "serve", "server", "load"],
-  [longOnly(test), "serve", "load", "server"],
-  [longOnly(test), "load", "server", "serve"],
+for (const order of [
+  ["server", "serve", "load"],
+  ["server", "load", "serve"],
+  ["serve", "server", "load"],
+  ["serve", "load", "server"],
+  ["load", "server", "serve"],
 ] as const) {
-  register(
-    `the tutorial's programs may start in the order ${order.join(", ")}`,
-    async () => {
-      const search = '$ curl -s localhost:3000/search/lamp\n{"count":25000,"cached":false}';
-      const commands = [
-        ...order.map(name => PROGRAMS[name]),
-        LISTENING,
-        search,
-        "$ bun plasmid destroy cache/searches",
-      ];
-      await run("docs/start/tutorial.md", "pool.ts", commands, true);
-    },
-    120_000,
-  );
+  test(`the tutorial's programs may start in the order ${order.join(", ")}`, async () => {
+    const search = '$ curl -s localhost:3000/search/lamp\n{"count":25000,"cached":false}';
+    const commands = [...order.map(name => PROGRAMS[name]), LISTENING, search, "$ bun plasmid destroy cache/searches"];
+    await run("docs/start/tutorial.md", "pool.ts", commands, true);
+  }, 120_000);
 }
 
 test("Pool.connect waits for a server, which makes an existing store adopt its options", async () => {

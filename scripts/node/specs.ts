@@ -6,7 +6,7 @@ import { root } from "../paths.ts";
 import type { Environment } from "../test/environment.ts";
 import { type ExceptedTests, patternsOf } from "../test/exceptions.ts";
 import type { Outcome } from "../test/report.ts";
-import { NO_TEST, runSpecs, type SpecOptions } from "../test/specs.ts";
+import { runSpecs, type SpecOptions } from "../test/specs.ts";
 import { specsOf } from "../test/tiers.ts";
 import { variantForNode } from "./bundle.ts";
 import { DIRECTORIES, FILES, testsFor } from "./exceptions/index.ts";
@@ -75,14 +75,4 @@ export async function runSpecsOnNode(
   await run([node, join(import.meta.dir, "test", "cached-bundle.cjs")], { env: { ...env, NODE_OPTIONS: "" } });
   const bun = [node, join(import.meta.dir, "test", "run.ts")];
   return runSpecs(specs, { only: patternsOf(...testsFor(version), ...tests), ...options, bun, env, isUnbundled: true });
-}
-
-/** Loads specs without running their tests, which finds imports that only Bun can run. Each file counts as a test. */
-export async function loadSpecsOnNode(version: string, specs: readonly string[]): Promise<Outcome> {
-  // A spec may start the test files in the directory of its name, each in a process of its own.
-  const hasTests = (path: string): boolean => readFileSync(join(root, path), "utf8").includes('from "bun:test"');
-  const started = specs.flatMap(spec => [...new Bun.Glob(spec.replace(".spec.ts", "/*.ts")).scanSync(root)]);
-  const files = [...specs, ...started.filter(path => !path.endsWith(".spec.ts") && hasTests(path))];
-  const { failures } = await runSpecsOnNode(version, files, { only: () => NO_TEST });
-  return { passed: files.length - failures.length, failures };
 }

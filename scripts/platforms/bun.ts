@@ -10,7 +10,7 @@ export const PLATFORMS_DIRECTORY = join(root, "build", "platforms");
 
 /** The oldest version that the package supports. */
 export const OLDEST_BUN = "1.4.5";
-/** The Bun version that a fresh install gets. `verify:full` runs the specs on it too. */
+/** The Bun version that a fresh install gets. `verify:release` runs the specs on it too. */
 export const NEWER_BUN = "1.5.0";
 
 /** Downloads a Bun release from npm, and returns its path. */

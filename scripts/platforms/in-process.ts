@@ -210,15 +210,6 @@ const TESTS_ON_NODE: ExceptedTests = {
   "spec/store/wait/wait.spec.ts": [["its fake core needs the addon to watch a socket", "without a working socket"]],
 };
 
-/** The specs that every run tests on Node.js: those of copies, their release, and each user of structures. */
-const MAIN_ON_NODE = [
-  "spec/store/**/{closed-structures,copies,drafts,io-in-flight,leases,put-get,released-views,update,views}.spec.ts",
-  "spec/{cache/{cache,compute},channel/channel,collections/store,sync/{counter,rate-limiter},tasks/pool}.spec.ts",
-  "spec/snapshot/{cache,snapshot,space}.spec.ts",
-].map(pattern => new Bun.Glob(pattern));
-
-const isMainOnNode = (spec: string): boolean => MAIN_ON_NODE.some(pattern => pattern.match(spec));
-
 /** The task specs that also run without worker processes. */
 const TASKS = [
   "spec/tasks/actors/actor-lifecycle.spec.ts",
@@ -238,10 +229,10 @@ const ENV = { ...quick, PLASMID_BACKEND: "memory" };
 
 let updated: Promise<void> | undefined;
 
-export async function runInProcess(runtime: "Bun" | "Node.js", isChosen: (spec: string) => boolean): Promise<Outcome> {
+async function runInProcess(runtime: "Bun" | "Node.js"): Promise<Outcome> {
   updated ??= machine.run(ALL_CORES, updateMemoryCore);
   await updated;
-  const specs = inProcessSpecs().filter(isChosen);
+  const specs = inProcessSpecs();
   if (runtime === "Bun") return runSpecs(specs, { env: ENV, only: patternsOf(TESTS) });
   const onNode = new Set(nodeSpecs());
   return runSpecsOnNode(
@@ -251,14 +242,7 @@ export async function runInProcess(runtime: "Bun" | "Node.js", isChosen: (spec: 
   );
 }
 
-/** Runs all specs on Bun, and on Node.js those of the code that differs there. */
 export async function inProcessSteps(report: Report): Promise<void> {
-  await report.step("stores in one process: specs", () => runInProcess("Bun", () => true));
-  await report.step("stores in one process: main specs on Node.js", () => runInProcess("Node.js", isMainOnNode));
-}
-
-export async function otherInProcessSteps(report: Report): Promise<void> {
-  await report.step("stores in one process: other specs on Node.js", () =>
-    runInProcess("Node.js", spec => !isMainOnNode(spec)),
-  );
+  await report.step("in-process: Bun", () => runInProcess("Bun"));
+  await report.step("in-process: Node.js", () => runInProcess("Node.js"));
 }

@@ -7,19 +7,13 @@ import { runNodeOnArm } from "./node.ts";
 import { type Platform, preparePlatform } from "./platform.ts";
 import { runPlatformCoreTests, runPlatformSpecs } from "./suite.ts";
 
-/** The test files for `platformSteps`. An omitted list means all tests. */
-export interface PlatformTests {
-  core?: readonly string[];
-  specs?: readonly string[];
-}
-
 function skipIfMissing(error: unknown): Outcome {
   if (!(error instanceof MissingError)) throw error;
-  return { passed: 0, failures: [], leftOut: ["all tests"], note: `not run: ${error.message}` };
+  return { passed: 0, failures: [], skipped: 1, note: `not run: ${error.message}` };
 }
 
-/** Runs tests on a platform. If its tools are missing, reports a single step that names them. */
-export async function platformSteps(report: Report, name: TargetName, tests: PlatformTests = {}): Promise<void> {
+/** Runs the C tests and the specs, by default all, on a platform. If its tools are missing, reports a single step that names them. */
+export async function platformSteps(report: Report, name: TargetName, specs?: readonly string[]): Promise<void> {
   let platform: Platform | undefined;
   await report.step(`${name}: core`, async () => {
     try {
@@ -36,17 +30,16 @@ export async function platformSteps(report: Report, name: TargetName, tests: Pla
       .filter(({ test }) => test.endsWith(kind))
       .map(row => `not run: ${row.test}${row.name ? `, ${row.name}` : ""}: ${row.because}`)
       .join("\n");
-  if (tests.core?.length !== 0)
-    await report.step(`${name}: core tests`, async () => ({
-      ...(await runPlatformCoreTests(ready, tests.core)),
-      note: tests.core === undefined ? note(".c") : undefined,
-    }));
+  await report.step(`${name}: core tests`, async () => ({
+    ...(await runPlatformCoreTests(ready)),
+    note: note(".c"),
+  }));
   // Neither npm, Debian nor conda-forge has Node.js for musl.
   if (name === "linux-arm64-glibc")
     await report.step(`${name}: Node.js`, () => machine.run(1, () => runNodeOnArm(ready)).catch(skipIfMissing));
   if (ready.bun !== undefined)
     await report.step(`${name}: specs`, async () => ({
-      ...(await runPlatformSpecs(ready, tests.specs)),
-      note: tests.specs === undefined ? note(".ts") : undefined,
+      ...(await runPlatformSpecs(ready, specs)),
+      note: note(".ts"),
     }));
 }

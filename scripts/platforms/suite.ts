@@ -13,10 +13,8 @@ const EMULATION_SLOWDOWN = 5;
 export const platformSpecs = () => ["spec/native", "spec/object", "spec/store"].flatMap(specsBelow);
 
 /** Builds and runs the C tests on a platform, without those that cannot run there. */
-export async function runPlatformCoreTests(
-  platform: Platform,
-  files: readonly string[] = coreTests(),
-): Promise<Outcome> {
+export async function runPlatformCoreTests(platform: Platform): Promise<Outcome> {
+  const files = coreTests();
   const chosen = files.filter(file => !leftOut(platform.name).some(({ test }) => test === file));
   const directory = join(platform.directory, "tests");
   const build = (): Promise<void> => buildCoreTests(platform, directory, ["plasmid", ...chosen.map(coreTestTarget)]);

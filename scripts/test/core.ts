@@ -8,7 +8,6 @@ import { delayed, type Environment, quick, shellLine } from "./environment.ts";
 import { countOf, withJUnitReport } from "./junit.ts";
 import type { Failure, Outcome } from "./report.ts";
 import { ALL_CORES, machine } from "./slots.ts";
-import { runInTime } from "./time-limit.ts";
 import { recordTimes } from "./times.ts";
 
 /** A group of C tests in CMakeLists.txt: a build target and a ctest label. */
@@ -59,7 +58,7 @@ export function runCTest(
   selection: readonly string[],
   env: Environment,
 ): Promise<Outcome> {
-  return runInTime("the C tests", GROUP_CORES, () => build().then(() => ctest(tree, selection, env)));
+  return machine.run(GROUP_CORES, () => build().then(() => ctest(tree, selection, env)));
 }
 
 async function ctest(tree: readonly string[], selection: readonly string[], env: Environment): Promise<Outcome> {

@@ -18,9 +18,6 @@ export const quick: Environment = { PLASMID_TEST_QUICK: "1" };
 /** Makes specs run their full number of repetitions (see spec/support/long.ts). */
 export const long: Environment = { PLASMID_TEST_LONG: "1" };
 
-/** The name of the `describe` block around each test that runs only with `long`. */
-export const LONG_GROUP = "in the long run";
-
 /**
  * Uses the debug library, which validates the whole segment after every operation. That is slow, so repetitions are
  * scaled down.

@@ -1,4 +1,3 @@
-import { basename, dirname } from "node:path";
 import { cpuMeter } from "../command.ts";
 
 /** A failed test, or the failure of a step that runs no tests, such as a linter. */
@@ -14,12 +13,8 @@ export interface Outcome {
   passed: number;
   /** Tests that did not run because this machine lacks a program, a permission or memory, or in this build of the core. */
   skipped?: number;
-  /** Tests that only the stage `long` runs. */
-  deferred?: number;
   /** Tests that do not apply to the step's platform, or that it does not repeat. */
   excluded?: number;
-  /** Files or groups of tests that did not start within the time limit, or whose emulator is missing. */
-  leftOut?: string[];
   failures: Failure[];
   /** A note that is printed even on success, such as which tests did not run and why. */
   note?: string;
@@ -31,14 +26,12 @@ export const done: Outcome = { passed: 1, failures: [] };
 export const failed = (output: string): Outcome => ({ passed: 0, failures: [{ name: "", output }] });
 
 export function sumOf(outcomes: readonly Outcome[]): Outcome {
-  const sum = (count: "passed" | "skipped" | "deferred" | "excluded"): number =>
+  const sum = (count: "passed" | "skipped" | "excluded"): number =>
     outcomes.reduce((total, outcome) => total + (outcome[count] ?? 0), 0);
   return {
     passed: sum("passed"),
     skipped: sum("skipped"),
-    deferred: sum("deferred"),
     excluded: sum("excluded"),
-    leftOut: outcomes.flatMap(({ leftOut = [] }) => leftOut),
     failures: outcomes.flatMap(({ failures }) => failures),
     note: outcomes.flatMap(({ note }) => note || []).join("\n"),
   };
@@ -59,7 +52,7 @@ export class Report {
   readonly #startMs = performance.now();
   readonly #isCI: boolean;
 
-  /** In CI, a step fails if it has run no test, unless the summary lists its tests as left out. */
+  /** In CI, a step fails if it has run no test. */
   constructor(isCI = false) {
     this.#isCI = isCI;
   }
@@ -68,7 +61,7 @@ export class Report {
   async step(name: string, work: () => Promise<Outcome>): Promise<boolean> {
     const meter = { cpuS: 0 };
     let outcome = await cpuMeter.run(meter, work).catch(error => failed(String(error?.message ?? error)));
-    if (this.#isCI && outcome.passed + outcome.failures.length + (outcome.leftOut?.length ?? 0) === 0)
+    if (this.#isCI && outcome.passed + outcome.failures.length === 0)
       outcome = { ...outcome, ...failed(`No test has run, which is an error in CI.\n${outcome.note ?? ""}`) };
     const row = { name, endS: (performance.now() - this.#startMs) / 1000, cpuS: meter.cpuS, outcome };
     this.#rows.push(row);
@@ -82,24 +75,17 @@ export class Report {
   }
 
   /**
-   * Formats what was left out, each failure's output, the table of steps, the notes and the totals. Failures follow the
-   * long lists, and their names come last, to survive log truncation.
+   * Formats each failure's output, the table of steps, the notes and the totals. The names of failures come last, to
+   * survive log truncation.
    */
   summary(notes: readonly string[] = []): string {
     const failures = this.#rows.flatMap(({ name: step, outcome }) =>
       outcome.failures.map(failure => ({ ...failure, name: failure.name ? `${step}: ${failure.name}` : step })),
     );
-    const width = Math.max(...this.#rows.map(row => row.name.length));
     const { passed } = sumOf(this.#rows.map(row => row.outcome));
     return [
-      ...this.#rows.flatMap(({ name, outcome: { leftOut = [] } }) =>
-        leftOut.length === 0 ? [] : `left out of "${name}":\n${indented(byDirectory(leftOut))}\n`,
-      ),
       ...failures.map(({ name, output }) => `✗ ${name}\n${indented(output)}\n`),
-      `${"step".padEnd(width)}  ended at  CPU time`,
-      ...this.#rows.map(
-        row => `${row.name.padEnd(width)}  ${seconds(row.endS)}  ${seconds(row.cpuS)}  ${tally(row.outcome)}`,
-      ),
+      ...tableOf(this.#rows),
       "",
       ...notes,
       ...failures.map(({ name, rerun }) => `✗ ${name}${rerun ? `\n${indented(rerun)}` : ""}`),
@@ -108,26 +94,30 @@ export class Report {
   }
 }
 
+/** Formats a line for each stage, and below it the steps of a stage that has several, such as `lint: types`. */
+function tableOf(steps: readonly Row[]): string[] {
+  const stages = Map.groupBy(steps, ({ name }) => name.split(": ")[0]!);
+  const rows = [...stages].flatMap(([name, own]): Row[] => {
+    if (own.length === 1) return own;
+    const cpuS = own.reduce((sum, row) => sum + row.cpuS, 0);
+    const total = { name, endS: own.at(-1)!.endS, cpuS, outcome: sumOf(own.map(row => row.outcome)) };
+    return [total, ...own.map(row => ({ ...row, name: `  ${row.name.slice(name.length + 2)}` }))];
+  });
+  const width = Math.max(...rows.map(row => row.name.length));
+  return [
+    `${"".padEnd(width)}  ended at  CPU time`,
+    ...rows.map(row => `${row.name.padEnd(width)}  ${seconds(row.endS)}  ${seconds(row.cpuS)}  ${tally(row.outcome)}`),
+  ];
+}
+
 const seconds = (value: number): string => `${value.toFixed(1).padStart(6)} s`;
 const indented = (text: string): string => text.trimEnd().replace(/^/gm, "  ");
 
-/** Lists files compactly, with one line such as `spec/cache: compute, tags` for each directory. */
-function byDirectory(paths: readonly string[]): string {
-  const groups = Map.groupBy(paths.toSorted(), path => dirname(path));
-  const lines = [...groups].map(([directory, files]) => {
-    const names = files.map(file => basename(file, ".spec.ts")).join(", ");
-    return directory === "." ? names : `${directory}: ${names}`;
-  });
-  return lines.join("\n");
-}
-
 /** Formats an outcome's counts, such as `3 passed, 1 FAILED`. */
-export function tally({ passed, failures, skipped = 0, deferred = 0, excluded = 0, leftOut = [] }: Outcome): string {
+export function tally({ passed, failures, skipped = 0, excluded = 0 }: Outcome): string {
   const parts = [`${passed} passed`];
   if (failures.length > 0) parts.push(`${failures.length} FAILED`);
-  if (deferred > 0) parts.push(`${deferred} left to verify:full long`);
   if (skipped > 0) parts.push(`${skipped} skipped`);
   if (excluded > 0) parts.push(`${excluded} not for this step`);
-  if (leftOut.length > 0) parts.push(`${leftOut.length} files or groups left out`);
   return parts.join(", ");
 }

@@ -1,4 +1,3 @@
-import { randomInt } from "node:crypto";
 import { statfsSync } from "node:fs";
 import { availableParallelism, cpus } from "node:os";
 import { testRoot } from "../support/leftovers.ts";
@@ -13,7 +12,7 @@ const MAX_OVERLOAD = 1.5;
 export class Slots {
   readonly #capacity: number;
   readonly #wasIdle: () => boolean;
-  readonly #waiting: { load: number; isOptional: boolean; start: () => void }[] = [];
+  readonly #waiting: { load: number; start: () => void }[] = [];
   readonly #running = new Set<{ load: number }>();
   #timer: Timer | undefined;
 
@@ -23,15 +22,11 @@ export class Slots {
     this.#wasIdle = wasIdle;
   }
 
-  /**
-   * Runs `work` when there is room for it. A job with more load than the capacity runs alone. Optional jobs wait behind
-   * all others, in random order.
-   */
-  async run<T>(load: number, work: () => Promise<T>, isOptional = false): Promise<T> {
+  /** Runs `work` when there is room for it. A job with more load than the capacity runs alone. */
+  async run<T>(load: number, work: () => Promise<T>): Promise<T> {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const job = { load, isOptional, start: resolve };
-    const required = this.#waiting.findLastIndex(other => !other.isOptional) + 1;
-    this.#waiting.splice(isOptional ? randomInt(required, this.#waiting.length + 1) : required, 0, job);
+    const job = { load, start: resolve };
+    this.#waiting.push(job);
     this.#admit();
     await promise;
     try {

@@ -6,11 +6,10 @@ import { root } from "../paths.ts";
 import { splitByTest, type TestResult } from "./bun-output.ts";
 import { childCode } from "./child-code.ts";
 import { delaysFor } from "./delays.ts";
-import { delayed, type Environment, LONG_GROUP, seeded, shellLine, TEST_TIMEOUT_MS } from "./environment.ts";
+import { delayed, type Environment, seeded, shellLine, TEST_TIMEOUT_MS } from "./environment.ts";
 import { countOf, type JUnitResult, withJUnitReport } from "./junit.ts";
 import { type Outcome, sumOf, tally } from "./report.ts";
-import { withSharedMemory } from "./slots.ts";
-import { runInTime } from "./time-limit.ts";
+import { machine, withSharedMemory } from "./slots.ts";
 import { readTimes, recordTimes, type Time } from "./times.ts";
 
 /** The spec files below a directory. */
@@ -38,7 +37,7 @@ const SPEC_TIMEOUT_MS = 300_000;
 const SLOW_TEST_MS = 15_000;
 
 /** A name pattern that selects no test. */
-export const NO_TEST = "^\\b$";
+const NO_TEST = "^\\b$";
 
 /** The command that runs a spec file. */
 export function specCommand(
@@ -61,7 +60,8 @@ export async function runSpecs(specs: readonly string[], options: SpecOptions = 
   let doneCount = 0;
   const runOne = async (spec: string): Promise<Outcome> => {
     const outcome = await runSpec(spec, options);
-    console.log(`  ${progress(++doneCount, specs.length)} ${spec}: ${tally(outcome)}, ${outcome.time[0].toFixed(1)} s`);
+    const [wall, cpu] = outcome.time.map(seconds => seconds.toFixed(1));
+    console.log(`  ${progress(++doneCount, specs.length)} ${spec}: ${tally(outcome)}, ${wall} s (CPU ${cpu} s)`);
     // Print failures immediately too, because an interrupted run has no summary.
     for (const { name, output } of outcome.failures) console.log(`✗ ${name}\n${output}`);
     // Other variants, such as long ones, would mislead `check`.
@@ -70,7 +70,7 @@ export async function runSpecs(specs: readonly string[], options: SpecOptions = 
     return outcome;
   };
   const loadOf = (spec: string): number => (runsAlone(spec) ? Number.POSITIVE_INFINITY : 1);
-  const enqueue = (spec: string): Promise<Outcome> => runInTime(spec, loadOf(spec), () => runOne(spec));
+  const enqueue = (spec: string): Promise<Outcome> => machine.run(loadOf(spec), () => runOne(spec));
   const { sharedMiBOf } = options;
   const outcomes = ordered.map(spec =>
     sharedMiBOf ? withSharedMemory(sharedMiBOf(spec), () => enqueue(spec)) : enqueue(spec),
@@ -121,12 +121,10 @@ export async function runSpec(spec: string, options: SpecOptions = {}): Promise<
     : shellLine({ ...env, ...delays }, specCommand(spec, options));
   const notRun = results.filter(({ status }) => status === "skip");
   // Bun also lists the hooks of a skipped group.
-  const testsNotRun = notRun.filter(({ name }) => !name.endsWith("(unnamed)"));
-  const skipped = testsNotRun.filter(({ name }) => env.PLASMID_TEST_LONG || !name.split(" > ").includes(LONG_GROUP));
+  const skipped = notRun.filter(({ name }) => !name.endsWith("(unnamed)"));
   return {
     passed: results.filter(({ status }) => status === "pass").length,
     skipped: skipped.length,
-    deferred: testsNotRun.length - skipped.length,
     // Only the report lists the tests that a name pattern has filtered out.
     excluded: Math.max(0, countOf(cases ?? [], "skipped") - notRun.length),
     note: skipped.length === 0 ? "" : `${spec}: skipped ${skipped.length}, starting with "${skipped[0]!.name}"`,
@@ -157,7 +155,11 @@ function bunTest(command: readonly string[], env: Environment, slowness = 1): Pr
   const shell = ["sh", "-c", 'unset FORCE_COLOR; export AGENT=0; exec "$@" 2>&1', "sh"];
   return withJUnitReport(file =>
     run([...shell, ...command, "--reporter=junit", `--reporter-outfile=${file}`], {
-      env: { ...env, PLASMID_TEST_DELAY_COUNTER: join(dirname(file), "processes") },
+      env: {
+        ...env,
+        PLASMID_TEST_DELAY_COUNTER: join(dirname(file), "processes"),
+        PLASMID_TEST_SLOWNESS: String(Math.max(slowness, 1)),
+      },
       timeoutMs: SPEC_TIMEOUT_MS * slowness,
       silenceMs: SLOW_TEST_MS * Math.min(slowness, 1),
     }),

@@ -1,32 +1,37 @@
 /**
- * `bun run verify:full [--minutes=N] [stage…]`: the tests that are too slow for `verify`. Without a stage, all of them
- * run. With a time limit, the required steps run first and in full, then a random sample of the others.
+ * `bun run verify:full [stage…]`: the linters and every test that `verify` leaves out. A stage of `verify:release` runs only
+ * if it is named.
  */
-import { runStages, STAGES } from "./stages.ts";
+import { RELEASE_STAGES } from "./release-stages.ts";
+import { STAGES, type Stage } from "./stages.ts";
 import { commandArguments, runCommand } from "./steps.ts";
 
-const USAGE = `bun run verify:full [--install] [--minutes=N] [stage…]
+const USAGE = `bun run verify:full [--install] [stage…]
 
-With --install, missing programs are installed, which needs root and apt-get. Otherwise their tests are skipped.
-With --minutes, the required steps run in full. A random sample of the others runs until N minutes after the start.`;
-const LIMIT = /^--minutes=(-?\d+)$/;
+With --install, missing programs are installed, which needs root and apt-get. Otherwise their tests are skipped.`;
 
+const listOf = (stages: readonly Stage[]): string =>
+  stages.map(({ name, about }) => `  ${name.padEnd(12)}${about}`).join("\n");
+const LIST = `${listOf(STAGES)}\n\nThe stages of verify:release run only if they are named:\n${listOf(RELEASE_STAGES)}`;
+
+const allStages = [...STAGES, ...RELEASE_STAGES];
 const words = commandArguments();
-const minutes = words.flatMap(word => LIMIT.exec(word)?.[1] ?? []).at(-1);
-const requested = words.filter(word => !LIMIT.test(word));
-const unknown = requested.filter(name => !STAGES.some(stage => stage.name === name));
+const requested = words.filter(word => !/^--minutes=-?\d+$/.test(word));
+if (requested.length < words.length) console.log("--minutes has no effect: every stage runs whole.");
+if (requested.includes("--help")) {
+  console.log(`${USAGE}\n\n${LIST}`);
+  process.exit(0);
+}
+const unknown = requested.filter(name => !allStages.some(stage => stage.name === name));
 if (unknown.length > 0) {
-  const isHelp = unknown.includes("--help");
-  const list = STAGES.map(({ name, about }) => `  ${name.padEnd(11)}${about}`).join("\n");
-  if (isHelp) console.log(`${USAGE}\n\n${list}`);
-  else console.error(`There is no stage ${unknown.join(" or ")}. The stages are:\n${list}`);
-  process.exit(isHelp ? 0 : 2);
+  console.error(`There is no stage ${unknown.join(" or ")}. The stages are:\n${LIST}`);
+  process.exit(2);
 }
 
-const stages = STAGES.filter(({ name }) => requested.length === 0 || requested.includes(name));
+const stages = requested.length === 0 ? STAGES : allStages.filter(({ name }) => requested.includes(name));
 
 await runCommand(
   "full",
   stages.flatMap(stage => stage.programs),
-  report => runStages(report, stages, minutes === undefined ? undefined : 60 * Number(minutes)),
+  report => Promise.all(stages.map(stage => stage.run(report))),
 );

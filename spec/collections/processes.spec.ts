@@ -9,7 +9,6 @@ import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { type Body, startProcess } from "../store/process.ts";
 import { removeFoldersAfterEach, spillFolder } from "../store/spill-folder.ts";
 import { scaled } from "../support/long.ts";
-import { longOnly } from "../support/long-only.ts";
 import { runProgram, runText, temporaryFolder, well } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { layoutOf, product, products } from "./support.ts";
@@ -77,12 +76,10 @@ test("building from a stream and reading need little private memory", async () =
 }, 180_000);
 
 // Members are so small that it takes millions for the compiler's memory to be negligible.
-longOnly(
-  test.each([
-    ["a sorted set", "i", true],
-    ["a set with a repeated member", "i || 1", false],
-  ]),
-)(
+test.each([
+  ["a sorted set", "i", true],
+  ["a set with a repeated member", "i || 1", false],
+])(
   "building %s needs little more memory than the result",
   async (_, member, sorted) => {
     const { stdout, ...ended } = await runText(`
@@ -114,7 +111,7 @@ test("entries and buffers continue in further chunks", () => {
   expect(Bun.deepEquals(map.get(38), rows[38])).toBe(true);
 });
 
-longOnly(test.if(freemem() > 12 * 2 ** 30))(
+test.if(freemem() > 12 * 2 ** 30)(
   "a collection can exceed 4 GiB",
   async () => {
     const textOf = (i: number) => String(i).padEnd(2 ** 20, ".");

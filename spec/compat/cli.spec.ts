@@ -5,7 +5,6 @@ import { root } from "../../scripts/paths.ts";
 import { SharedDirectory } from "../../scripts/support/leftovers.ts";
 import { encode } from "../../src/codec/index.ts";
 import { Store } from "../../src/index.ts";
-import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 
 // The commands, flags, exit codes and JSON keys that scripts written for the first release rely on.
@@ -23,9 +22,7 @@ function plasmid(...args: string[]): { code: number; out: string; err: string } 
 const keysOf = (json: string) => Object.keys(JSON.parse(json));
 
 test("help and version succeed, and an unknown command or flag causes exit code 2", () => {
-  // surface.spec.ts checks that every command has both flags.
-  const few = [["--help"], ["fsck", "-h"]];
-  for (const args of scaled(few, [...few, ["-h"], ["top", "--help"], ["inspect", "--help"]])) {
+  for (const args of [["--help"], ["fsck", "-h"], ["-h"], ["top", "--help"], ["inspect", "--help"]]) {
     expect(plasmid(...args)).toMatchObject({ code: 0, err: "" });
   }
   expect(plasmid("--version").out).toMatch(/^\d+\.\d+\.\d+\n$/);

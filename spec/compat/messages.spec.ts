@@ -9,7 +9,6 @@ import { Money, PaymentError, Role } from "../codec/automatic/exported.ts";
 import { TestFolder } from "../server/serve.ts";
 import { Child, endProcesses } from "../store/process.ts";
 import { startDirectory, withoutDirectory } from "../support/directory.ts";
-import { longOnly } from "../support/long-only.ts";
 import { until } from "../support/until.ts";
 import { installForTests } from "./installed.ts";
 import { clusterFlags, createApp, env, serve } from "./live.ts";
@@ -137,35 +136,30 @@ for (const release of LATER_RELEASES) {
     const outcome = readsLatest
       ? "reads a saved store with them"
       : "refuses a saved store with them, unless it was saved with --format-1";
-    // In a short run, processes.spec.ts has the newest release load a snapshot.
-    (readsLatest ? longOnly(test) : test)(
-      `plasmid load ${outcome}`,
-      () => {
-        using saved = new TestFolder();
-        using store = Store.open("main", { directory: saved.path, capacity: "16MiB" });
-        store.put(rowsOf(200), { name: "rows", pin: true });
-        const save = (...flags: string[]) => plasmid(root, saved.path, ["save", "main", "-", ...flags]).stdout;
-        const loadIn = (checkout: string, file: Uint8Array) => {
-          using target = new TestFolder();
-          const { exitCode, stderr } = plasmid(checkout, target.path, ["load", "-"], file);
-          if (exitCode !== 0) return stderr.toString();
-          return JSON.parse(
-            plasmid(checkout, target.path, ["get", "rows", "--store", "main", "--json"]).stdout.toString(),
-          );
-        };
-        const latest = save();
-        if (readsLatest) return expect(loadIn(copy.path, latest)).toEqual(rowsOf(200));
-        expect(loadIn(copy.path, latest)).toContain("a newer version may have written it");
-        expect(loadIn(copy.path, save("--format-1"))).toEqual(rowsOf(200));
-        expect(loadIn(root, latest)).toEqual(rowsOf(200));
-      },
-      30_000,
-    );
+    test(`plasmid load ${outcome}`, () => {
+      using saved = new TestFolder();
+      using store = Store.open("main", { directory: saved.path, capacity: "16MiB" });
+      store.put(rowsOf(200), { name: "rows", pin: true });
+      const save = (...flags: string[]) => plasmid(root, saved.path, ["save", "main", "-", ...flags]).stdout;
+      const loadIn = (checkout: string, file: Uint8Array) => {
+        using target = new TestFolder();
+        const { exitCode, stderr } = plasmid(checkout, target.path, ["load", "-"], file);
+        if (exitCode !== 0) return stderr.toString();
+        return JSON.parse(
+          plasmid(checkout, target.path, ["get", "rows", "--store", "main", "--json"]).stdout.toString(),
+        );
+      };
+      const latest = save();
+      if (readsLatest) return expect(loadIn(copy.path, latest)).toEqual(rowsOf(200));
+      expect(loadIn(copy.path, latest)).toContain("a newer version may have written it");
+      expect(loadIn(copy.path, save("--format-1"))).toEqual(rowsOf(200));
+      expect(loadIn(root, latest)).toEqual(rowsOf(200));
+    }, 30_000);
 
     // Other releases get objects as they are stored, which nodes.spec.ts tests.
     if (readsLatest) return;
 
-    longOnly(test.skipIf(withoutDirectory))(
+    test.skipIf(withoutDirectory)(
       "its node fetches them, also from disk, and a new node is not confused by its copies",
       async () => {
         await using redis = await startDirectory();

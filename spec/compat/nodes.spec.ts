@@ -8,7 +8,6 @@ import { GUEST, LinkNode, SECRET } from "../cluster/link/link-node.ts";
 import { type ServeProcess, TestFolder } from "../server/serve.ts";
 import { Child, endProcesses } from "../store/process.ts";
 import { startDirectory, withoutDirectory } from "../support/directory.ts";
-import { longOnly } from "../support/long-only.ts";
 import { timeoutsEnv } from "../support/timeouts.ts";
 import { until } from "../support/until.ts";
 import { installForTests } from "./installed.ts";
@@ -181,7 +180,7 @@ for (const release of LATER_RELEASES) {
     });
 
     const withDirectory = describe.skipIf(withoutDirectory);
-    (release.isNewest ? withDirectory : longOnly(withDirectory))("in one cluster", () => {
+    withDirectory("in one cluster", () => {
       const stack = new AsyncDisposableStack();
       /** Each node with the other one, starting with the release's. */
       let pairs: [own: Node, other: Node][];
@@ -287,76 +286,64 @@ for (const release of LATER_RELEASES) {
           expect(current).toMatchObject({ nodes: [{ isSelf: true }, { resources: { old: { used, total: 1 } } }] });
         }, 60_000);
 
-        longOnly(test)(
-          "hand their objects over to each other when they are drained",
-          async () => {
-            for (const [own, other] of pairs) {
-              const [writer, reader] = [own, other].map(
-                node => new Child(node.app.command("store.js", node.directory), env),
-              );
-              writer!.send(`String(store.put("of ${own.resource}", { pin: true }))`);
-              const ref = await writer!.line();
-              await writer!.kill();
-              const drain = async (method: string) =>
-                (await (await own.server.fetch("/v1/cluster/drain", { method })).json()) as DrainStatus;
-              await drain("POST");
-              await until(async () => (await drain("GET")).state !== "draining");
-              expect(await drain("GET")).toMatchObject({ state: "drained" });
-              // Unlike a get, a peek cannot fetch the object from the drained node.
-              reader!.send(`store.peek(store.parse(${ref}))`);
-              expect(await reader!.json<unknown>()).toBe(`of ${own.resource}`);
-              await reader!.kill();
-              await drain("DELETE");
-              await until(async () => {
-                const { nodes } = (await (await other.server.fetch("/v1/cluster")).json()) as {
-                  nodes: { state: string }[];
-                };
-                return nodes.every(({ state }) => state === "active");
-              });
-            }
-          },
-          60_000,
-        );
+        test("hand their objects over to each other when they are drained", async () => {
+          for (const [own, other] of pairs) {
+            const [writer, reader] = [own, other].map(
+              node => new Child(node.app.command("store.js", node.directory), env),
+            );
+            writer!.send(`String(store.put("of ${own.resource}", { pin: true }))`);
+            const ref = await writer!.line();
+            await writer!.kill();
+            const drain = async (method: string) =>
+              (await (await own.server.fetch("/v1/cluster/drain", { method })).json()) as DrainStatus;
+            await drain("POST");
+            await until(async () => (await drain("GET")).state !== "draining");
+            expect(await drain("GET")).toMatchObject({ state: "drained" });
+            // Unlike a get, a peek cannot fetch the object from the drained node.
+            reader!.send(`store.peek(store.parse(${ref}))`);
+            expect(await reader!.json<unknown>()).toBe(`of ${own.resource}`);
+            await reader!.kill();
+            await drain("DELETE");
+            await until(async () => {
+              const { nodes } = (await (await other.server.fetch("/v1/cluster")).json()) as {
+                nodes: { state: string }[];
+              };
+              return nodes.every(({ state }) => state === "active");
+            });
+          }
+        }, 60_000);
 
         if (release.name === "0.5")
-          longOnly(test)(
-            "do not call a drain safe if an actor's owner cannot say where it has gone",
-            async () => {
-              const [old, current] = pairs[0]!;
-              const writer = new Child(current.app.command("store.js", current.directory), env);
-              writer.send("String(store.put(1, { pin: true }))");
-              await new Child(old.app.command("actor.js", old.directory, await writer.line()), env).line();
-              const drain = async (method: string) =>
-                (await (await current.server.fetch("/v1/cluster/drain", { method })).json()) as DrainStatus;
-              await drain("POST");
-              await until(async () => (await drain("GET")).state !== "draining");
-              expect((await drain("GET")).actors).toMatchObject([{ type: "Mover", state: "unconfirmed" }]);
-              await drain("DELETE");
-            },
-            60_000,
-          );
+          test("do not call a drain safe if an actor's owner cannot say where it has gone", async () => {
+            const [old, current] = pairs[0]!;
+            const writer = new Child(current.app.command("store.js", current.directory), env);
+            writer.send("String(store.put(1, { pin: true }))");
+            await new Child(old.app.command("actor.js", old.directory, await writer.line()), env).line();
+            const drain = async (method: string) =>
+              (await (await current.server.fetch("/v1/cluster/drain", { method })).json()) as DrainStatus;
+            await drain("POST");
+            await until(async () => (await drain("GET")).state !== "draining");
+            expect((await drain("GET")).actors).toMatchObject([{ type: "Mover", state: "unconfirmed" }]);
+            await drain("DELETE");
+          }, 60_000);
       } else {
-        longOnly(test)(
-          "run their own tasks with each other's objects, and call each other's actors",
-          async () => {
-            for (const [own, other] of pairs) {
-              const args = [own.directory, other.directory, join(other.app.path, "cluster.js"), other.resource];
-              const client = new Child(own.app.command("cluster.js", ...args), env);
-              expect(await client.json<unknown>()).toEqual([
-                [own.server.child.pid, 10_000],
-                expect.stringContaining(own.checkout === root ? "it runs another release" : 'needs 1 of "new"'),
-                other.server.child.pid,
-                true,
-              ]);
-            }
-          },
-          60_000,
-        );
+        test("run their own tasks with each other's objects, and call each other's actors", async () => {
+          for (const [own, other] of pairs) {
+            const args = [own.directory, other.directory, join(other.app.path, "cluster.js"), other.resource];
+            const client = new Child(own.app.command("cluster.js", ...args), env);
+            expect(await client.json<unknown>()).toEqual([
+              [own.server.child.pid, 10_000],
+              expect.stringContaining(own.checkout === root ? "it runs another release" : 'needs 1 of "new"'),
+              other.server.child.pid,
+              true,
+            ]);
+          }
+        }, 60_000);
       }
     });
 
     if (!release.isAtLeast("0.3")) {
-      longOnly(test.skipIf(withoutDirectory))(
+      test.skipIf(withoutDirectory)(
         "a drain does not hand objects over to the old node, and fails if the old node holds a ref to one",
         async () => {
           await using redis = await startDirectory();

@@ -7,8 +7,6 @@ import { VersionError } from "../../src/index.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
 import { Child, endProcesses } from "../store/process.ts";
-import { isLong, scaled } from "../support/long.ts";
-import { longOnly } from "../support/long-only.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { installForTests } from "./installed.ts";
 import { createApp, env, serve } from "./live.ts";
@@ -63,8 +61,6 @@ for (const release of LATER_RELEASES) {
     const runtimes = release.isAtLeast("0.4") ? ["Bun", "Node.js"] : ["Bun"];
     const installed = installForTests(release, { forNode: runtimes.includes("Node.js") });
     const sharing = release.hasThisLayout ? installed : installForTests(release, { onThisCore: true });
-    const slow = <Register extends (...args: never[]) => unknown>(register: Register) =>
-      release.isNewest ? register : longOnly(register);
 
     test("this version continues with the store, cache, channel and synchronization of a killed process", async () => {
       const old = await startPeer(installed.path, `kept-${release.name}`, "explicit");
@@ -86,23 +82,19 @@ for (const release of LATER_RELEASES) {
     });
 
     if (release.isAtLeast("0.4"))
-      slow(test)(
-        "the release does not evict a limiter that this version grew and closed",
-        async () => {
-          const name = `idle-${release.name}`;
-          const first = await startPeer(root, name, "explicit");
-          expect([await first.admit(0, 15_000), await first.admit(0, 15_000)]).toEqual([15_000, 15_000]);
-          await endProcesses();
-          const filler = await startPeer(sharing.path, name, "explicit");
-          for (let i = 0; i < 30; i++) await filler.fill(300_000);
-          // Until they are collected, its views take the room that the limiter needs for new keys.
-          await endProcesses();
-          const old = await startPeer(sharing.path, name, "explicit");
-          expect([await old.admit(0, 15_000), await old.admit(15_000, 15_100)]).toEqual([0, 100]);
-          await old.close();
-        },
-        60_000,
-      );
+      test("the release does not evict a limiter that this version grew and closed", async () => {
+        const name = `idle-${release.name}`;
+        const first = await startPeer(root, name, "explicit");
+        expect([await first.admit(0, 15_000), await first.admit(0, 15_000)]).toEqual([15_000, 15_000]);
+        await endProcesses();
+        const filler = await startPeer(sharing.path, name, "explicit");
+        for (let i = 0; i < 30; i++) await filler.fill(300_000);
+        // Until they are collected, its views take the room that the limiter needs for new keys.
+        await endProcesses();
+        const old = await startPeer(sharing.path, name, "explicit");
+        expect([await old.admit(0, 15_000), await old.admit(15_000, 15_100)]).toEqual([0, 100]);
+        await old.close();
+      }, 60_000);
 
     if (!release.hasThisLayout) {
       test("a server of this version does not start workers of the release on the release's core", async () => {
@@ -124,11 +116,7 @@ for (const release of LATER_RELEASES) {
       await peer.close();
     });
 
-    slow(
-      test.each(
-        runtimes.flatMap(runtime => ["the release", "this version"].map(creator => [creator, runtime] as const)),
-      ),
-    )(
+    test.each(runtimes.flatMap(runtime => ["the release", "this version"].map(creator => [creator, runtime] as const)))(
       "they share the store, cache, channel and synchronization that %s created, with the release on %s",
       async (creator, runtime) => {
         const open = [
@@ -176,52 +164,41 @@ for (const release of LATER_RELEASES) {
     );
 
     if (release.isAtLeast("0.6")) {
-      slow(test)(
-        "after a reboot, neither version keeps a file that the other has loaded",
-        async () => {
-          using files = temporaryFolder("snapshots");
-          const file = join(files.path, "shop.save");
-          for (let boot = 0; boot < 3; boot++) {
-            const sides = [await openPeer(root, directory, "boots"), await startPeer(sharing.path, "boots")];
-            const [loader, saver] = [sides[boot % 2]!, sides[1 - (boot % 2)]!];
-            expect([await loader.loadOnce(file), await saver.add(1)]).toEqual([boot > 0, boot + 1]);
-            await saver.save(file);
-            for (const side of sides) await side.close();
-          }
-          expect(readdirSync(files.path)).toEqual(["shop.save"]);
-        },
-        60_000,
-      );
+      test("after a reboot, neither version keeps a file that the other has loaded", async () => {
+        using files = temporaryFolder("snapshots");
+        const file = join(files.path, "shop.save");
+        for (let boot = 0; boot < 3; boot++) {
+          const sides = [await openPeer(root, directory, "boots"), await startPeer(sharing.path, "boots")];
+          const [loader, saver] = [sides[boot % 2]!, sides[1 - (boot % 2)]!];
+          expect([await loader.loadOnce(file), await saver.add(1)]).toEqual([boot > 0, boot + 1]);
+          await saver.save(file);
+          for (const side of sides) await side.close();
+        }
+        expect(readdirSync(files.path)).toEqual(["shop.save"]);
+      }, 60_000);
     }
 
     if (release.isAtLeast("0.4")) {
-      slow(test)(
-        "both versions take turns saving to one file, and the release preserves a dead ref",
-        async () => {
-          using files = temporaryFolder("snapshots");
-          const file = join(files.path, "shop.save");
-          const [first, second] = [
-            await openPeer(root, directory, "dead-1"),
-            await openPeer(root, directory, "dead-2"),
-          ];
-          await first.putDeadRef();
-          await first.save(file);
-          const old = await startPeer(sharing.path, "dead-2");
-          expect(await old.loadOnce(file)).toBe(true);
-          expect(await old.readDeadRef()).toMatch(
-            release.isAtLeast("0.5") ? /^ERR_PLASMID_FREED$/ : /^ERR_PLASMID_(DECODE|FREED)$/,
-          );
-          for (const saver of [old, second, old, second, old]) await saver.save(file);
-          expect(readdirSync(files.path)).toEqual(["shop.save"]);
-          const third = await openPeer(root, directory, "dead-3");
-          await third.loadOnce(file);
-          expect(await third.readDeadRef()).toBe("ERR_PLASMID_FREED");
-          for (const side of [first, second, third, old]) await side.close();
-        },
-        60_000,
-      );
+      test("both versions take turns saving to one file, and the release preserves a dead ref", async () => {
+        using files = temporaryFolder("snapshots");
+        const file = join(files.path, "shop.save");
+        const [first, second] = [await openPeer(root, directory, "dead-1"), await openPeer(root, directory, "dead-2")];
+        await first.putDeadRef();
+        await first.save(file);
+        const old = await startPeer(sharing.path, "dead-2");
+        expect(await old.loadOnce(file)).toBe(true);
+        expect(await old.readDeadRef()).toMatch(
+          release.isAtLeast("0.5") ? /^ERR_PLASMID_FREED$/ : /^ERR_PLASMID_(DECODE|FREED)$/,
+        );
+        for (const saver of [old, second, old, second, old]) await saver.save(file);
+        expect(readdirSync(files.path)).toEqual(["shop.save"]);
+        const third = await openPeer(root, directory, "dead-3");
+        await third.loadOnce(file);
+        expect(await third.readDeadRef()).toBe("ERR_PLASMID_FREED");
+        for (const side of [first, second, third, old]) await side.close();
+      }, 60_000);
 
-      slow(test.each(scaled(["Node.js"], runtimes)))(
+      test.each(runtimes)(
         "they grow one limiter, update one map and load each other's snapshots, with the release on %s",
         async runtime => {
           const name = `both-${runtime}`;
@@ -310,7 +287,7 @@ for (const release of LATER_RELEASES) {
         await peer.close();
       }, 60_000);
 
-    slow(test.each(["this version", "the release"]))(
+    test.each(["this version", "the release"])(
       "a server of %s works with the other version's workers, actors and clients",
       async owner => {
         const [serverCopy, appCopy] = owner === "this version" ? [root, sharing.path] : [sharing.path, root];
@@ -334,8 +311,6 @@ for (const release of LATER_RELEASES) {
 
         // A client of 0.2 has no getOrCreate, and a server of 0.2 cannot list actors.
         if (appCopy !== root && !release.isAtLeast("0.3")) return;
-        // Only 0.2 needs fallbacks for these features. For other releases, they are not worth two more processes in a short run.
-        if (release.isAtLeast("0.3") && !isLong) return;
         const listError = release.isAtLeast("0.3") ? "none" : "VersionError";
         expect(await run("actors.js")).toEqual(["ActorNameTakenError", listError, "TaskCancelledError", 1, 2]);
       },

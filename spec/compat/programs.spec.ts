@@ -2,7 +2,6 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { isLong } from "../support/long.ts";
 import { linkForNode } from "../support/package.ts";
 import { type Ended, temporaryFolder, well } from "../support/program.ts";
 import { RELEASES, type Release } from "./releases.ts";
@@ -10,13 +9,6 @@ import { canRun, isPortable, outputFileOf, programsOf, runRecorded } from "./run
 import { nodeExportsOf, readSurface } from "./surface/index.ts";
 
 // docs/operate/upgrading.md promises that programs written for a released version run in every later one.
-
-/** These start many processes. In the short tier, surface.spec.ts still checks the commands, flags and exports that they use. */
-const LONG_PROGRAMS = ["cli.ts", "cluster.ts"];
-
-/** The same holds for the routes that the `server.ts` of an older release uses. */
-const isSlow = (release: Release, program: string) =>
-  LONG_PROGRAMS.includes(program) || (program === "server.ts" && !release.isNewest);
 
 const fields = (line: string) => line.split(": ")[1]!.split(" ");
 
@@ -47,7 +39,7 @@ for (const [index, release] of RELEASES.entries()) {
       expect(unused).toEqual([]);
     });
 
-    for (const program of programsOf(release).filter(name => isLong || !isSlow(release, name))) {
+    for (const program of programsOf(release)) {
       test.skipIf(!canRun(program))(
         `print the same output: ${program}`,
         async () => expectRecordedOutput(release, program, await runRecorded(release, program, root)),

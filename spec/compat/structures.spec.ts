@@ -19,7 +19,6 @@ import { FAST_DEATH } from "../cluster/cluster.ts";
 import { TestFolder } from "../server/serve.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore } from "../store/fresh.ts";
 import { startDirectory, withoutDirectory } from "../support/directory.ts";
-import { longOnly } from "../support/long-only.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { timeoutsEnv } from "../support/timeouts.ts";
 import {
@@ -287,7 +286,7 @@ describe.each(LATER_RELEASES.map(release => [release.name, release] as const))("
   });
 
   const withDirectory = test.skipIf(withoutDirectory);
-  (release.isNewest ? withDirectory : longOnly(withDirectory))(
+  withDirectory(
     "a node recomputes lost results from the lineage file of its killed server",
     async () => {
       await using redis = await startDirectory();

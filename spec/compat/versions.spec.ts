@@ -8,7 +8,6 @@ import { fragmentedMap } from "../collections/layers.ts";
 import { TestFolder } from "../server/serve.ts";
 import { Child, endProcesses } from "../store/process.ts";
 import { startDirectory, withoutDirectory } from "../support/directory.ts";
-import { longOnly } from "../support/long-only.ts";
 import { timeoutsEnv } from "../support/timeouts.ts";
 import { installForTests } from "./installed.ts";
 import { clusterFlags, createApp, env, serve, untilJoined } from "./live.ts";
@@ -54,7 +53,7 @@ for (const release of LATER_RELEASES.filter(each => !each.isAtLeast("0.4"))) {
     const withDirectory = test.skipIf(withoutDirectory);
     const hasCollections = release.isAtLeast("0.3");
 
-    (hasCollections ? withDirectory : longOnly(withDirectory))(
+    withDirectory(
       "its node gets plain collections",
       async () => {
         await using redis = await startDirectory();
@@ -148,27 +147,23 @@ for (const release of LATER_RELEASES.filter(each => each.isAtLeast("0.4"))) {
   describe.skipIf(!release.runs)(`${release.name} and versions of collections`, () => {
     const installed = installForTests(release);
 
-    (release.isNewest ? test : longOnly(test))(
-      "its process reads and changes a map with slices, a tail and a dead ref",
-      async () => {
-        using app = createApp(installed.path, { "app.js": APP });
-        using stores = new TestFolder();
-        const [opened, entries] = fragmentedMap(capacity => Store.open("main", { directory: stores.path, capacity }));
-        using store = opened;
-        const child = new Child(app.command("app.js", stores.path), env);
-        const read = `store.get("fragmented").then(map => [...map.keys()].slice(1).map(key => [key, map.get(key)]))`;
-        expect(await run(child, read)).toEqual(entries);
-        expect(await run(child, `store.contains(store.peek("fragmented").get("photo"))`)).toBe(false);
-        // Release 0.4 merges the slices at its first update, which needs room, and a dead ref would fail that.
-        store.resize("16MiB");
-        expect(await run(child, `store.update("fragmented", map => map.without(["photo"])).size`)).toBe(entries.length);
-        expect([...store.update<SharedMap>("fragmented", old => old!.with([["new", 1]]))]).toEqual([
-          ...entries,
-          ["new", 1],
-        ]);
-        store.check();
-      },
-      60_000,
-    );
+    test("its process reads and changes a map with slices, a tail and a dead ref", async () => {
+      using app = createApp(installed.path, { "app.js": APP });
+      using stores = new TestFolder();
+      const [opened, entries] = fragmentedMap(capacity => Store.open("main", { directory: stores.path, capacity }));
+      using store = opened;
+      const child = new Child(app.command("app.js", stores.path), env);
+      const read = `store.get("fragmented").then(map => [...map.keys()].slice(1).map(key => [key, map.get(key)]))`;
+      expect(await run(child, read)).toEqual(entries);
+      expect(await run(child, `store.contains(store.peek("fragmented").get("photo"))`)).toBe(false);
+      // Release 0.4 merges the slices at its first update, which needs room, and a dead ref would fail that.
+      store.resize("16MiB");
+      expect(await run(child, `store.update("fragmented", map => map.without(["photo"])).size`)).toBe(entries.length);
+      expect([...store.update<SharedMap>("fragmented", old => old!.with([["new", 1]]))]).toEqual([
+        ...entries,
+        ["new", 1],
+      ]);
+      store.check();
+    }, 60_000);
   });
 }

@@ -1,8 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { run } from "../../scripts/command.ts";
-import { isLong } from "../support/long.ts";
-import { longOnly } from "../support/long-only.ts";
 import { temporaryFolder } from "../support/program.ts";
 
 const model = join(import.meta.dir, "store.pml");
@@ -57,18 +55,13 @@ async function check(mutant: string, optimise: string, variant = "", path = mode
 }
 
 describe.skipIf(spin === null)("two processes, one of which may be killed at any step", () => {
-  // It takes a minute. Run it after each change of the model: PLASMID_TEST_LONG=1.
-  longOnly(test)(
-    "never drop a retained object, read the wrong object or wait forever",
-    async () => {
-      const { errors, states, said } = await check("0", "-O2");
-      expect(said).toContain("elapsed time");
-      expect(errors).toBe(0);
-      expect(states).toBeGreaterThan(1e6);
-      console.log(`${states} states`);
-    },
-    300_000,
-  );
+  test("never drop a retained object, read the wrong object or wait forever", async () => {
+    const { errors, states, said } = await check("0", "-O2");
+    expect(said).toContain("elapsed time");
+    expect(errors).toBe(0);
+    expect(states).toBeGreaterThan(1e6);
+    console.log(`${states} states`);
+  }, 300_000);
 
   test("lose no promised object and read no bytes of a dropped copy", async () => {
     const { errors, states } = await check("0", "-O2", "-DPROMISES");
@@ -76,15 +69,11 @@ describe.skipIf(spin === null)("two processes, one of which may be killed at any
     expect(states).toBeGreaterThan(1e5);
   }, 300_000);
 
-  longOnly(test)(
-    "keep no replaced object and write to no missing page",
-    async () => {
-      const { errors, states } = await check("0", "-O2", "-DRELEASES");
-      expect(errors).toBe(0);
-      expect(states).toBeGreaterThan(1e5);
-    },
-    300_000,
-  );
+  test("keep no replaced object and write to no missing page", async () => {
+    const { errors, states } = await check("0", "-O2", "-DRELEASES");
+    expect(errors).toBe(0);
+    expect(states).toBeGreaterThan(1e5);
+  }, 300_000);
 
   test("hand the lock over without waiting forever for a dead process", async () => {
     const { errors, states } = await check("0", "-O0", "-DHANDOVER -DROUNDS=3");
@@ -94,7 +83,7 @@ describe.skipIf(spin === null)("two processes, one of which may be killed at any
 
   test("the model has 19 mutants", () => expect(mutants.length).toBe(19));
 
-  for (const { name, number, planted } of mutants.filter((_, i) => isLong || i % 4 === 3)) {
+  for (const { name, number, planted } of mutants) {
     test(`the model fails if ${planted} (${name})`, async () => {
       const { errors, said } = await check(number, "-O0", VARIANTS[name]);
       expect(errors).toBe(1);
@@ -112,7 +101,7 @@ describe.skipIf(spin === null)("two processes in their lanes, one of which may b
 
   test("the model has 12 mutants", () => expect(laneMutants.length).toBe(12));
 
-  for (const { name, number, planted } of laneMutants.filter((_, i) => isLong || i % 4 === 2)) {
+  for (const { name, number, planted } of laneMutants) {
     test(`the model fails if ${planted} (${name})`, async () => {
       const { errors, said } = await check(number, "-O0", "", lanesModel);
       expect(errors).toBe(1);

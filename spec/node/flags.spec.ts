@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { run } from "../../scripts/command.ts";
 import { installNode, NEWEST_NODE } from "../../scripts/node/install.ts";
 import { SharedDirectory } from "../../scripts/support/leftovers.ts";
-import { longOnly } from "../support/long-only.ts";
 import { linkForNode } from "../support/package.ts";
 import { temporaryFolder } from "../support/program.ts";
 
@@ -78,7 +77,7 @@ test("without the addon, large arrays of every kind are encoded without listing 
   expect(ran).toMatchObject({ code: 0, output: "4000000,4000000,4000000,m,m\n" });
 });
 
-longOnly(test)("a pool names each permission that it lacks", async () => {
+test("a pool names each permission that it lacks", async () => {
   let flags = "--permission --allow-fs-read=* --allow-fs-write=* --allow-addons";
   for (const flag of ["--allow-net", "--allow-child-process"]) {
     expect((await runApp(flags, NEWEST_NODE)).output).toContain(`Use ${flag}`);

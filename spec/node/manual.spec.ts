@@ -6,7 +6,6 @@ import { run } from "../../scripts/command.ts";
 import { installNode } from "../../scripts/node/install.ts";
 import { root } from "../../scripts/paths.ts";
 import { SharedDirectory } from "../../scripts/support/leftovers.ts";
-import { longOnly } from "../support/long-only.ts";
 import { copyForNode } from "../support/package.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { lacksProgram, linkPackages, runExample } from "../support/sandbox.ts";
@@ -25,28 +24,19 @@ const pages = manualPages().filter(page => page !== FRAMEWORKS_PAGE && !/README|
 
 for (const example of pages.flatMap(page => examplesOf(page)).map(withoutBun)) {
   if (lacksProgram(example) || example.sections.length === 0) continue;
-  const handlesSignals = example.sections.some(({ steps }) => steps.some(({ text }) => /^\$ kill /m.test(text)));
-  (handlesSignals ? test : longOnly(test))(
-    example.title,
-    async () => {
-      using project = temporaryFolder("example");
-      writeFileSync(join(project.path, "package.json"), '{ "type": "module" }');
-      linkPackages(project.path, copy);
-      // docs.spec.ts sends SIGTERM.
-      await runExample(example, { project: project.path, env, node, signal: "SIGINT" });
-    },
-    120_000,
-  );
+  test(example.title, async () => {
+    using project = temporaryFolder("example");
+    writeFileSync(join(project.path, "package.json"), '{ "type": "module" }');
+    linkPackages(project.path, copy);
+    // docs.spec.ts sends SIGTERM.
+    await runExample(example, { project: project.path, env, node, signal: "SIGINT" });
+  }, 120_000);
 }
 
 for (const example of [...new Bun.Glob("examples/*.ts").scanSync(root)].sort())
-  longOnly(test)(
-    `${example} runs`,
-    async () => {
-      using stores = new SharedDirectory(`plasmid-examples-${process.pid}`);
-      const { code, output } = await run([node, example], { cwd: copy, env: { ...env, ...stores.env } });
-      const promised = /^\/\/ Output:\n((?:\/\/ {3}.*\n)+)/m.exec(readFileSync(join(root, example), "utf8"))?.[1];
-      expect({ code, output }).toEqual({ code: 0, output: promised?.replaceAll(/^\/\/ {3}/gm, "") ?? output });
-    },
-    120_000,
-  );
+  test(`${example} runs`, async () => {
+    using stores = new SharedDirectory(`plasmid-examples-${process.pid}`);
+    const { code, output } = await run([node, example], { cwd: copy, env: { ...env, ...stores.env } });
+    const promised = /^\/\/ Output:\n((?:\/\/ {3}.*\n)+)/m.exec(readFileSync(join(root, example), "utf8"))?.[1];
+    expect({ code, output }).toEqual({ code: 0, output: promised?.replaceAll(/^\/\/ {3}/gm, "") ?? output });
+  }, 120_000);

@@ -1,7 +1,6 @@
 import { expect } from "bun:test";
 import { freemem } from "node:os";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
-import { longOnly } from "../support/long-only.ts";
 import { arrowTest, pythonTest, runPython, WITH_ARROW } from "./python.ts";
 
 cleanUpAfterEach();
@@ -151,7 +150,7 @@ for options in [{"max_objects": 2**32 + 100}, {"max_clients": 2**32 + 4}, {"capa
   expect(await runPython(program, freshStore().name)).toBe(Array(3).fill("ERR_PLASMID_INVALID").join("\n"));
 });
 
-longOnly(pythonTest.if(freemem() > 14 * 2 ** 30))(
+pythonTest.if(freemem() > 14 * 2 ** 30)(
   "a message of more than 2 GiB is read back, and one of 4 GiB is refused",
   async () => {
     const program = `

@@ -5,7 +5,6 @@ import { run } from "../../scripts/command.ts";
 import { checkPythonTypes } from "../../scripts/lint/pyright.ts";
 import { slowRegexesIn } from "../../scripts/lint/slow-regexes.ts";
 import { root } from "../../scripts/paths.ts";
-import { longOnly } from "../support/long-only.ts";
 import { temporaryTree } from "./tree.ts";
 
 const copies = (...paths: string[]) =>
@@ -39,7 +38,7 @@ test("the linter reports regular expressions that take more than linear time", (
   ]);
 });
 
-longOnly(test)("pyright checks new Python files, and leaves out the excluded ones", async () => {
+test("pyright checks new Python files, and leaves out the excluded ones", async () => {
   const wrong = 'count: int = "three"\n';
   using tree = temporaryTree({
     ...copies("pyrightconfig.json"),

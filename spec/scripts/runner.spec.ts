@@ -12,7 +12,6 @@ import { progress, runSpec } from "../../scripts/test/specs.ts";
 import { STAGES } from "../../scripts/test/stages.ts";
 import { specsOf, tierOf } from "../../scripts/test/tiers.ts";
 import { outputOf } from "../support/child-output.ts";
-import { scaled } from "../support/long.ts";
 import { until } from "../support/until.ts";
 import { temporaryTree } from "./tree.ts";
 
@@ -135,16 +134,12 @@ test("delays depend on the seed, and interrupt a process while it runs and whene
   expect((await outputOf(child)).stdout).toBe("paused\n");
 });
 
-test("the summary distinguishes tests deferred to verify:full from those skipped for a missing program", async () => {
+test("the summary counts a skipped test as skipped, and names it", async () => {
   const outcome = await outcomeOf(`
-    import { longOnly } from ${JSON.stringify(join(root, "spec/support/long-only.ts"))};
     test("passes", () => {});
     test.skipIf(true)("needs a program", () => {});
-    describe.skipIf(true)("hooks are no tests", () => require("bun:test").beforeAll(() => {}));
-    longOnly(test.each([1, 2]))("is slow", () => {});
-    describe("group", () => longOnly(describe)("slow", () => test("is slow", () => {})));`);
-  const others = scaled("1 passed, 3 left to verify:full long", "4 passed");
-  expect(tally(outcome)).toBe(`${others}, 1 skipped`);
+    describe.skipIf(true)("hooks are no tests", () => require("bun:test").beforeAll(() => {}));`);
+  expect(tally(outcome)).toBe("1 passed, 1 skipped");
   expect(outcome.note).toEndWith('a.spec.ts: skipped 1, starting with "needs a program"');
 });
 
@@ -155,6 +150,17 @@ test("the summary has the CPU time of each step's own processes", async () => {
   await Promise.all([report.step("busy", busy), report.step("idle", async () => done)]);
   const cpuOf = (name: string) => Number(new RegExp(`^${name} .* s +(.*) s  `, "m").exec(report.summary())![1]);
   expect([cpuOf("busy") >= 0.2, cpuOf("idle")]).toEqual([true, 0]);
+});
+
+test("the summary adds up the steps of a stage", async () => {
+  using _ = spyOn(console, "log").mockImplementation(() => {});
+  const report = new Report();
+  const busy = () => run([process.execPath, "-e", "while (process.cpuUsage().user < 2e5);"]).then(() => done);
+  await report.step("stage: first", busy);
+  await report.step("other", async () => done);
+  await report.step("stage: second", busy);
+  const [, cpuS] = /^stage .* s +(.*) s {2}2 passed\n {2}first .*\n {2}second .*\nother /m.exec(report.summary())!;
+  expect(Number(cpuS)).toBeGreaterThanOrEqual(0.4);
 });
 
 test("the progress shows the files that are done, their total, and the time so far", () => {

@@ -1,69 +1,113 @@
 import { afterAll, describe, expect, spyOn, test } from "bun:test";
-import { type Outcome, Report, sumOf } from "../../scripts/test/report.ts";
-import { runStages, STAGES, type Stage } from "../../scripts/test/stages.ts";
-import { runInTime } from "../../scripts/test/time-limit.ts";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { run } from "../../scripts/command.ts";
+import { root } from "../../scripts/paths.ts";
+import { RELEASE_STAGES } from "../../scripts/test/release-stages.ts";
+import { Report } from "../../scripts/test/report.ts";
+import { hashOfCheckout, type ResumableRun, runRemaining } from "../../scripts/test/resume.ts";
+import { STAGES } from "../../scripts/test/stages.ts";
+import { temporaryTree } from "./tree.ts";
 
 const log = spyOn(console, "log").mockImplementation(() => {});
 afterAll(() => log.mockRestore());
 
-const PASSED: Outcome = { passed: 1, failures: [] };
-const SKIPPED: Outcome = { passed: 0, skipped: 1, failures: [] };
+test("CI has the linters, the sanitizers, the stepper, the counts, Node.js and the specs beyond verify", async () => {
+  const names: string[] = [];
+  const recorder = { step: async (name: string) => void names.push(name) } as unknown as Report;
+  for (const stage of STAGES) await stage.run(recorder);
+  expect(names.join("; ")).toMatch(
+    /^lint: .*; stepper; core: ASan.*; core: TSan; core: release build; counts; node; models; views; .*compat; features; browser; harness$/,
+  );
+  expect([...new Set(names.map(name => name.split(": ")[0]))]).toEqual(STAGES.map(({ name }) => name));
+  const commands = readFileSync(join(root, ".ci/run"), "utf8").match(/run verify.*/g);
+  expect(commands).toEqual(["run verify --install </dev/null", "run verify:full --install </dev/null"]);
+});
 
-/** A step of 100 files that run one at a time. `outcomeOf` gets the number of each one that runs. */
-function stepOf(name: string, outcomeOf: (file: number) => Outcome) {
-  const runFile = (_: unknown, i: number) =>
-    runInTime(`spec/${name}/${i}.spec.ts`, Number.POSITIVE_INFINITY, async () => outcomeOf(i));
-  return (report: Report) =>
-    report.step(name, async () => sumOf(await Promise.all(Array.from({ length: 100 }, runFile))));
-}
+test("CONTRIBUTING lists every stage once", () => {
+  const text = readFileSync(join(root, "CONTRIBUTING.md"), "utf8");
+  const listed = (tier: string) => {
+    const table = text.split(`| Stage of ${tier} |`)[1]!.split("\n\n")[0]!;
+    return [...table.matchAll(/^\| `(.*?)`/gm)].map(([, name]) => name).sort();
+  };
+  expect(listed("CI")).toEqual(STAGES.map(({ name }) => name).sort());
+  expect(listed("a release")).toEqual(RELEASE_STAGES.map(({ name }) => name).sort());
+});
 
-async function summaryOf(limitS: number | undefined, ...stages: Pick<Stage, "required" | "sampled">[]) {
+test("--minutes is accepted, with a notice", async () => {
+  const { code, output } = await run([process.execPath, "scripts/test/verify-full.ts", "--minutes=-3", "--help"]);
+  expect(output).toStartWith("--minutes has no effect");
+  expect(code).toBe(0);
+});
+
+test("in CI, a step fails if its tests are all skipped", async () => {
   const report = new Report(true);
-  const named = stages.map(stage => ({ name: "", about: "", programs: [], ...stage }));
-  await runStages(report, named, limitS);
-  return report.summary();
-}
-
-describe("with no time left", () => {
-  test("required steps run in full, and the summary names the files that were left out", async () => {
-    const summary = await summaryOf(0, { required: stepOf("a", () => PASSED), sampled: stepOf("b", () => PASSED) });
-    expect(summary).toMatch(/^a .* 100 passed$/m);
-    expect(summary).toMatch(/^b .* 0 passed, 100 files or groups left out$/m);
-    expect(summary).toStartWith('left out of "b":\n  spec/b: 0, 1, 10, 11');
-    expect(summary).toEndWith("100 passed, 0 failed");
-  });
-
-  test("a sampled stage runs files until one of them has run a test", async () => {
-    let count = 0;
-    const summary = await summaryOf(0, { sampled: stepOf("a", () => (++count < 3 ? SKIPPED : PASSED)) });
-    expect(summary).toMatch(/^a .* 1 passed, 2 skipped, 97 files or groups left out$/m);
-  });
-
-  test("the linters, the sanitizers, the stepper, the counts, Node.js, the views and the specs beyond verify are required", async () => {
-    const names: string[] = [];
-    const recorder = { step: async (name: string) => void names.push(name) } as unknown as Report;
-    for (const name of ["lint", "stepper", "core", "counts", "node", "views", "compat", "features"])
-      await STAGES.find(stage => stage.name === name)!.required!(recorder);
-    expect(names.join("; ")).toMatch(
-      /^lint: .*; stepper; .*asan; .*tsan; core: C tests; counts; node: main features on 24\..* load; views; compat; features$/,
-    );
-  });
+  await report.step("a", async () => ({ passed: 0, skipped: 1, failures: [] }));
+  expect(report.summary()).toMatch(/No test has run.*0 passed, 1 failed$/s);
 });
 
-test("a sample runs in random order until its time is over", async () => {
-  const order: number[] = [];
-  using _ = spyOn(process, "uptime").mockImplementation(() => order.length);
-  const step = stepOf("a", file => (order.push(file) > 0 ? PASSED : SKIPPED));
-  expect(await summaryOf(30, { sampled: step })).toMatch(/^a .* 30 passed, 70 files or groups left out$/m);
-  expect(order.slice(1).some(file => file > 30)).toBe(true);
-});
+describe("the release tier", () => {
+  /** Runs the stages a, b and c. `codes` has their exit codes, which default to 0. */
+  async function runIn(directory: string, codes: Record<string, number> = {}, options: Partial<ResumableRun> = {}) {
+    let ran = "";
+    const result = await runRemaining({
+      stages: ["a", "b", "c"],
+      file: join(directory, "build", "stages.json"),
+      restart: false,
+      version: async () => "first",
+      run: async stage => {
+        ran += stage;
+        return codes[stage] ?? 0;
+      },
+      ...options,
+    });
+    return { ran, ...result };
+  }
 
-test("without a time limit, nothing is left out", async () => {
-  expect(await summaryOf(undefined, { sampled: stepOf("a", () => PASSED) })).toEndWith("100 passed, 0 failed");
-});
+  test("continues with the stage that was stopped", async () => {
+    using tree = temporaryTree({});
+    expect(await runIn(tree.path, { b: 130 })).toMatchObject({ ran: "ab", hasPassed: false });
+    expect(await runIn(tree.path)).toMatchObject({ ran: "bc", hasPassed: true });
+    expect(await runIn(tree.path)).toMatchObject({ ran: "", hasPassed: true });
+  });
 
-describe("in CI", () => {
-  test.each(["required", "sampled"])("a stage fails if its %s tests are all skipped", async kind => {
-    expect(await summaryOf(0, { [kind]: stepOf("a", () => SKIPPED) })).toMatch(/No test has run.*0 passed, 1 failed$/s);
+  test("goes on after a failure, and repeats only the failed stage", async () => {
+    using tree = temporaryTree({});
+    const first = await runIn(tree.path, { a: 1 });
+    expect(first).toMatchObject({ ran: "abc", hasPassed: false });
+    expect(first.summary).toMatch(/^a +FAILED\nb +passed in \d+ s\n/);
+    expect(await runIn(tree.path)).toMatchObject({ ran: "a", hasPassed: true });
+  });
+
+  test("starts again with other files, on request, or with a damaged record", async () => {
+    using tree = temporaryTree({ "build/stages.json": "{" });
+    expect((await runIn(tree.path)).ran).toBe("abc");
+    expect((await runIn(tree.path, { b: 143 }, { restart: true })).ran).toBe("ab");
+    expect((await runIn(tree.path)).ran).toBe("bc");
+    expect((await runIn(tree.path, {}, { version: async () => "second" })).ran).toBe("abc");
+  });
+
+  test("has not passed if the files changed while it ran", async () => {
+    using tree = temporaryTree({});
+    let version = "first";
+    const edit = async (stage: string) => {
+      if (stage === "b") version = "second";
+      return 0;
+    };
+    expect((await runIn(tree.path, {}, { version: async () => version, run: edit })).hasPassed).toBe(false);
+    expect(await runIn(tree.path, {}, { version: async () => version })).toMatchObject({ ran: "ab", hasPassed: true });
+  });
+
+  test("notices edited, new and deleted files, but not ignored ones", async () => {
+    using tree = temporaryTree({ ".gitignore": "ignored\n", tracked: "1" });
+    await run(["sh", "-c", "git init -q && git add -A"], { cwd: tree.path });
+    const hashes = [await hashOfCheckout(tree.path)];
+    for (const name of ["ignored", "tracked", "new"]) {
+      writeFileSync(join(tree.path, name), "2");
+      hashes.push(await hashOfCheckout(tree.path));
+    }
+    rmSync(join(tree.path, "tracked"));
+    hashes.push(await hashOfCheckout(tree.path));
+    expect(hashes.map(hash => hashes.indexOf(hash))).toEqual([0, 0, 2, 3, 4]);
   });
 });

@@ -1,10 +1,10 @@
 /**
- * Expensive tests usually run with few repetitions. `verify:full long` sets this variable, and repeats the tests that
- * use this module or long-only.ts in their own spec file: see scripts/test/scaled-tests.ts.
+ * Expensive tests usually run with small sizes and few repetitions. The release tier sets this variable, and repeats the
+ * specs that import this module. It must not decide whether a test exists, because CI runs every test.
  */
 export const isLong = process.env.PLASMID_TEST_LONG !== undefined;
 
-/** Chooses a count, size or duration: `long` for `verify:full long`, and otherwise `short`. */
+/** Chooses a count, size or duration: `long` for the release tier, and otherwise `short`. */
 export function scaled<T>(short: T, long: T): T {
   return isLong ? long : short;
 }

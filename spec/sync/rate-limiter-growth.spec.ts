@@ -8,7 +8,6 @@ import { startProcess } from "../store/process.ts";
 import { removeFoldersAfterEach, spillFolder } from "../store/spill-folder.ts";
 import { FAKE_TIMERS } from "../support/fake-timers.ts";
 import { scaled } from "../support/long.ts";
-import { longOnly } from "../support/long-only.ts";
 
 cleanUpAfterEach();
 removeFoldersAfterEach();
@@ -104,7 +103,7 @@ test("a limiter in a small store leaves room for other objects, and still enforc
   store.check();
 });
 
-longOnly(test)("a limiter leaves room in the quota of its process", () => {
+test("a limiter leaves room in the quota of its process", () => {
   const store = freshStore({ quota: "6MiB" });
   const limiter = new RateLimiter(store, "api", OPTIONS);
   takeAll(limiter, 200_000);

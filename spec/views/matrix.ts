@@ -1,14 +1,13 @@
 /**
  * No slow consumer of a view gets other bytes than the view's, however the application lets it go. The cells are the
- * product of sources.ts, releases.ts and consumers.ts. A short run has every source and consumer with some of the
- * releases, and the stage `views` runs all. PLASMID_TEST_CELLS selects cells by a regular expression for their names.
+ * product of sources.ts, releases.ts and consumers.ts. PLASMID_TEST_CELLS selects cells by a regular expression for
+ * their names.
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { SharedDirectory } from "../../scripts/support/leftovers.ts";
 import { selfSigned, withoutOpenssl } from "../support/certificate.ts";
 import { LONG_HANG_MS, waitForChild } from "../support/child-output.ts";
-import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { compileSlowAddon } from "../support/slow-addon.ts";
 import { CONSUMERS } from "./consumers.ts";
@@ -23,13 +22,6 @@ const SELECTED = new RegExp(process.env.PLASMID_TEST_CELLS ?? "");
  * finds out, and the same is then tolerated where the application detaches a view. Other bytes never are.
  */
 const ORDINARY: Batch = { release: "transfer an ordinary buffer", sources: [] };
-
-/** In a short run, each consumer gets two releases. The stride gives similar consumers, which are adjacent, different kinds. */
-function releasesFor(consumerIndex: number): string[] {
-  if (isLong) return Object.keys(RELEASES);
-  const others = Object.keys(RELEASES).filter(name => name !== "end and free");
-  return ["end and free", others[(9 + 3 * consumerIndex) % others.length]!];
-}
 
 /** Ending a lease, a draft or a version with `retireAfter` is documented to detach its views on Bun. */
 const DETACHED_ON_BUN = /lease\.|leased SharedMap|retireAfter|draft/;
@@ -134,8 +126,8 @@ export function testViews(runtime: string, link: (directory: string) => unknown)
   }
 
   describe.skipIf(withoutOpenssl)("a slow consumer gets a view's bytes or an error", () => {
-    for (const [i, consumer] of Object.keys(CONSUMERS).entries())
-      test(consumer, async () => expectNone(await failuresOf(consumer, releasesFor(i))), 2 * LONG_HANG_MS);
+    for (const consumer of Object.keys(CONSUMERS))
+      test(consumer, async () => expectNone(await failuresOf(consumer, Object.keys(RELEASES))), 2 * LONG_HANG_MS);
 
     test("the arguments of tasks and actors", () => expectWhole("arguments.mjs"));
   });

@@ -1,7 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { RedisClient } from "bun";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
-import { scaled } from "../../support/long.ts";
 import { until } from "../../support/until.ts";
 import { join, joinAndWatch, joinFromProcess, PATIENT_MS, someNode, TIMEOUT_MS } from "./join.ts";
 
@@ -48,7 +47,9 @@ describe.skipIf(withoutDirectory).concurrent("a Redis that another client fills"
     ["volatile-lru", "EX", "3600"],
     ["allkeys-lru"],
     ["allkeys-random"],
-    ...scaled([], [["allkeys-lfu"], ["volatile-lfu"], ["volatile-random", "EX", "3600"]]),
+    ["allkeys-lfu"],
+    ["volatile-lfu"],
+    ["volatile-random", "EX", "3600"],
   ];
   for (const [policy, ...expiry] of cases) {
     test(`${policy}, with keys that ${expiry.length > 0 ? "" : "never "}expire: no node dies or loses a name`, async () => {

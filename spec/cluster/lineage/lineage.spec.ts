@@ -9,7 +9,6 @@ import { lineageFileOf } from "../../../src/cluster/lineage/file.ts";
 import { FreedError, type ObjectInfo, ObjectLostError, type ObjectRef } from "../../../src/index.ts";
 import { Pool } from "../../../src/tasks/index.ts";
 import { withoutDirectory } from "../../support/directory.ts";
-import { longOnly } from "../../support/long-only.ts";
 import { until } from "../../support/until.ts";
 import { evictUnreferenced, metricOf, type TestNode } from "../cluster.ts";
 import { type Block, Scene, WORKER } from "../lineage-scene.ts";
@@ -176,57 +175,51 @@ describe.skipIf(withoutDirectory)("after a node has died", () => {
   });
 });
 
-longOnly(test.skipIf(withoutDirectory))(
-  "a recomputation survives its owner's restart, and is limited by retries",
-  async () => {
-    await using scene = new Scene();
-    const special = [...WORKER, "--resources", "gpu=1"];
-    const [owner, first] = await scene.start([...WORKER, "--shutdown-timeout", "0"], special);
-    const gate = join(scene.folder.path, "gate");
-    const withGpu = { resources: { gpu: 1 } };
-    const limited = stepTwice.with(withGpu).submit(scene.note("limited"));
-    const gated = step.with(withGpu).submit({ ...scene.note("gated"), gate });
-    await scene.untilIdle();
-    await restart(owner!, "SIGKILL");
-    const second = await scene.cluster.add(special);
-    await first!.kill();
+test.skipIf(withoutDirectory)("a recomputation survives its owner's restart, and is limited by retries", async () => {
+  await using scene = new Scene();
+  const special = [...WORKER, "--resources", "gpu=1"];
+  const [owner, first] = await scene.start([...WORKER, "--shutdown-timeout", "0"], special);
+  const gate = join(scene.folder.path, "gate");
+  const withGpu = { resources: { gpu: 1 } };
+  const limited = stepTwice.with(withGpu).submit(scene.note("limited"));
+  const gated = step.with(withGpu).submit({ ...scene.note("gated"), gate });
+  await scene.untilIdle();
+  await restart(owner!, "SIGKILL");
+  const second = await scene.cluster.add(special);
+  await first!.kill();
 
-    // The only GPU must not stay with a task that waits for the recomputation.
-    const user = stepOnce.with(withGpu).submit(scene.note("user"), limited);
-    expect((await scene.pool.get(user))[0]).toBe(2);
+  // The only GPU must not stay with a task that waits for the recomputation.
+  const user = stepOnce.with(withGpu).submit(scene.note("user"), limited);
+  expect((await scene.pool.get(user))[0]).toBe(2);
 
-    writeFileSync(gate, "");
-    const reading = scene.pool.get(gated);
-    await until(() => scene.runsOf("gated") === 2);
-    owner!.server.child.kill("SIGTERM");
-    await owner!.server.child.exited;
-    rmSync(gate);
-    await owner!.start();
-    expect((await reading)[0]).toBe(1);
+  writeFileSync(gate, "");
+  const reading = scene.pool.get(gated);
+  await until(() => scene.runsOf("gated") === 2);
+  owner!.server.child.kill("SIGTERM");
+  await owner!.server.child.exited;
+  rmSync(gate);
+  await owner!.start();
+  expect((await reading)[0]).toBe(1);
 
-    await second.kill();
-    expect(await lossOf(scene.pool.get(limited))).toMatch(/task "stepTwice" has reached its limit of recomputations/);
-    expect(scene.runsOf("limited")).toBe(2);
-  },
-);
+  await second.kill();
+  expect(await lossOf(scene.pool.get(limited))).toMatch(/task "stepTwice" has reached its limit of recomputations/);
+  expect(scene.runsOf("limited")).toBe(2);
+});
 
-longOnly(test.skipIf(withoutDirectory))(
-  "a reader learns that the owner has died during the recomputation",
-  async () => {
-    await using scene = new Scene();
-    const [owner, victim, reader] = await scene.start(WORKER, WORKER, []);
-    const gate = join(scene.folder.path, "gate");
-    const ref = step.with({ near: scene.putOn(victim!) }).submit({ ...scene.note("gated"), gate });
-    await scene.untilIdle();
-    writeFileSync(gate, "");
-    await victim!.kill();
-    const reading = lossOf(reader!.store.get(reader!.store.parse(String(ref))));
-    await until(() => scene.runsOf("gated") === 2);
-    await owner!.kill();
-    rmSync(gate);
-    expect(await reading).toMatch(/node n0, which submitted its task, is gone/);
-  },
-);
+test.skipIf(withoutDirectory)("a reader learns that the owner has died during the recomputation", async () => {
+  await using scene = new Scene();
+  const [owner, victim, reader] = await scene.start(WORKER, WORKER, []);
+  const gate = join(scene.folder.path, "gate");
+  const ref = step.with({ near: scene.putOn(victim!) }).submit({ ...scene.note("gated"), gate });
+  await scene.untilIdle();
+  writeFileSync(gate, "");
+  await victim!.kill();
+  const reading = lossOf(reader!.store.get(reader!.store.parse(String(ref))));
+  await until(() => scene.runsOf("gated") === 2);
+  await owner!.kill();
+  rmSync(gate);
+  expect(await reading).toMatch(/node n0, which submitted its task, is gone/);
+});
 
 test.skipIf(withoutDirectory)(
   "a sort of twice the cluster's memory is recomputed from its released partitions",

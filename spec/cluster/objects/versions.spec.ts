@@ -8,7 +8,6 @@ import { Pool } from "../../../src/tasks/index.ts";
 import { type Product, product, products } from "../../collections/support.ts";
 import { collected } from "../../store/fresh.ts";
 import { withoutDirectory } from "../../support/directory.ts";
-import { longOnly } from "../../support/long-only.ts";
 import { until } from "../../support/until.ts";
 import { FAST_DEATH, metricOf, TestCluster, type TestNode } from "../cluster.ts";
 import { withoutFirst } from "../version-tasks.ts";
@@ -209,7 +208,7 @@ describe.skipIf(withoutDirectory)("a node", () => {
   }, 30_000);
 });
 
-longOnly(test.skipIf(withoutDirectory))(
+test.skipIf(withoutDirectory)(
   "a version that a node has derived outlives the node of its base",
   async () => {
     await using cluster = await TestCluster.start(2, OPTIONS, { timeouts: FAST_DEATH });

@@ -11,7 +11,6 @@ import { PROBES } from "../../../perf/probes/list.ts";
 import { exactly } from "../../../perf/stats/sample.ts";
 import { root } from "../../../scripts/paths.ts";
 import { testRoot } from "../../../scripts/support/leftovers.ts";
-import { longOnly } from "../../support/long-only.ts";
 import { temporaryFolder } from "../../support/program.ts";
 
 const saved = temporaryFolder("perf");
@@ -450,7 +449,7 @@ describe("bun perf bisect and gate", () => {
 });
 
 // It builds the core again.
-longOnly(describe)("bun perf self-test", () => {
+describe("bun perf self-test", () => {
   test("injects two regressions, fails if it does not find them, and continues where it stopped", async () => {
     const partsOf = async (...more: string[]) => {
       const { out, code } = await perf("self-test", "--runs", "1", "--json", ...more, ...TINY);

@@ -6,7 +6,6 @@ import { type Browser, chromium, type Locator, type Page } from "playwright-core
 import { collect } from "../../../perf/dashboard/collect.ts";
 import { pageOf } from "../../../perf/dashboard/page.ts";
 import { root } from "../../../scripts/paths.ts";
-import { isLong } from "../../support/long.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { revisionOf, writeFixture } from "./fixture.ts";
 
@@ -259,7 +258,7 @@ describe.skipIf(EXECUTABLE === undefined)("the dashboard in a browser", () => {
     expect(names.map(name => name.split("\n")[0])).toEqual(["get", "put", "peek"]);
   }, 30_000);
 
-  for (const dark of isLong ? [false, true] : [true]) {
+  for (const dark of [false, true]) {
     test(`each view is readable on a phone in ${schemeOf(dark)} mode`, async () => {
       // The color that the chart or the bars of each view must use.
       const drawn = {

@@ -16,7 +16,6 @@ import { SECRET, TestNode } from "../../cluster/cluster.ts";
 import { warnings } from "../../snapshot/support.ts";
 import { removeFoldersAfterEach, useTemporaryFolder } from "../../store/spill-folder.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
-import { isLong } from "../../support/long.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { resize } from "../../tasks/burst-tasks.ts";
 import { Counter, fail, gated } from "../../tasks/defined.ts";
@@ -663,8 +662,7 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     ["dark", { colorScheme: "dark" }],
     ["phone", { colorScheme: "light", viewport: { width: 390, height: 800 }, hasTouch: true }],
   ];
-  // The phone has the light colours, too.
-  for (const [look, options] of isLong || SHOTS !== undefined ? looks : looks.slice(1)) {
+  for (const [look, options] of looks) {
     test(`has no serious accessibility violation in any view (${look})`, async () => {
       await using opened = await open(options, READ);
       const { page, faults } = opened;

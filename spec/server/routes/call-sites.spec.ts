@@ -7,7 +7,6 @@ import { runStepsAsync } from "../../../src/base/async/steps.ts";
 import { Store } from "../../../src/index.ts";
 import { isMemoryFile } from "../../../src/native/memory-file.ts";
 import { publishSite, siteSteps } from "../../../src/store/admin/site-file.ts";
-import { longOnly } from "../../support/long-only.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { TestServer } from "../client.ts";
 
@@ -65,7 +64,7 @@ test("a program has no call-site file without the option", async () => {
   expect(await siteOf(server, "one")).toBeUndefined();
 });
 
-longOnly(test)("a program with in-process stores has no call-site file", async () => {
+test("a program with in-process stores has no call-site file", async () => {
   await updateMemoryCore();
   await using alone = await start("/stores", "open(true).put(1);", { PLASMID_BACKEND: "memory" });
   expect(siteFilesOf(alone.pid)).toEqual([]);

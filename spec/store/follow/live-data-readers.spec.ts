@@ -3,7 +3,6 @@ import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { Store } from "../../../src/index.ts";
 import { scaled } from "../../support/long.ts";
-import { longOnly } from "../../support/long-only.ts";
 import { pauseOutsideLock } from "../../support/pause.ts";
 import { until } from "../../support/until.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../fresh.ts";
@@ -63,7 +62,7 @@ test("idle readers release each version, so the writer reuses its pages", async 
 }, 120_000);
 
 // A writer waits only briefly, so the bound only holds if the readers get processor time.
-longOnly(test)("a writer at full speed waits for its readers instead of taking new pages", async () => {
+test("a writer at full speed waits for its readers instead of taking new pages", async () => {
   const { store } = await storeWithReaders();
   for (let version = 1; version <= 45; version++) publish(store, version);
   expect(residentBytes()).toBeLessThan(6 * BYTES);

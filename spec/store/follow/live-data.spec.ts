@@ -2,7 +2,6 @@ import { describe, expect, test } from "bun:test";
 import { ObjectLostError, type ObjectRef, type Store } from "../../../src/index.ts";
 import { now, useClock } from "../../../src/runtime/time/clock.ts";
 import { realClock } from "../../../src/runtime/time/real-clock.ts";
-import { longOnly } from "../../support/long-only.ts";
 import { isSharedMemorySmall } from "../../support/shared-memory.ts";
 import { until } from "../../support/until.ts";
 import { cleanUpAfterEach, collectOnNode, freshStore } from "../fresh.ts";
@@ -133,15 +132,3 @@ test("trim returns the pages in front of an object, and they can be used again",
   expect(store.peek<Uint8Array>("last")!.includes(0)).toBe(false);
   store.check();
 });
-
-// It takes two sweeps, 10 seconds.
-longOnly(test)(
-  "an idle store returns its free pages by itself",
-  async () => {
-    const store = freshStore();
-    leaveGap(store);
-    while (store.stats().committed > 2 * MIB) await Bun.sleep(100);
-    expect(store.peek<Uint8Array>("last")!.includes(0)).toBe(false);
-  },
-  60_000,
-);

@@ -13,7 +13,6 @@ import { ServeProcess, TestFolder } from "../../server/serve.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../../store/fresh.ts";
 import fc from "../../support/fast-check.ts";
 import { scaled } from "../../support/long.ts";
-import { longOnly } from "../../support/long-only.ts";
 import { ownTimeouts, workerTimeouts } from "../../support/timeouts.ts";
 import { until } from "../../support/until.ts";
 import {
@@ -135,7 +134,7 @@ describe("calls that succeed one by one succeed all at once", () => {
     TIMEOUT_MS,
   );
 
-  longOnly(test)(
+  test(
     "if they all wait for a slow actor",
     async () => {
       await using pool = await open({ capacity: 32 * MIB });

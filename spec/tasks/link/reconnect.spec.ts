@@ -11,7 +11,6 @@ import { patiently, StuckLock } from "../../paused/injector.ts";
 import { ServeProcess, TestFolder } from "../../server/serve.ts";
 import { outputOf } from "../../support/child-output.ts";
 import { withoutDirectory } from "../../support/directory.ts";
-import { longOnly } from "../../support/long-only.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { until } from "../../support/until.ts";
 import * as tasks from "../defined.ts";
@@ -185,7 +184,7 @@ test.each([
   expect(warning.mock.calls.join()).toMatch(/has recreated the store "main"/);
 });
 
-longOnly(test.skipIf(withoutDirectory))(
+test.skipIf(withoutDirectory)(
   "a restart of its own node leaves a client its tasks and actors on other nodes",
   async () => {
     using files = temporaryFolder("reconnect");

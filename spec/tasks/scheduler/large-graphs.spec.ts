@@ -5,7 +5,6 @@ import { type ConnectedPool, Pool, TaskCancelledError } from "../../../src/tasks
 import { MAX_PAUSE_MS } from "../../../src/tasks/timeouts.ts";
 import { ServeProcess, TestFolder } from "../../server/serve.ts";
 import { scaled } from "../../support/long.ts";
-import { longOnly } from "../../support/long-only.ts";
 import { ownTimeouts, timeoutsEnv } from "../../support/timeouts.ts";
 import { FOREVER_MS, until } from "../../support/until.ts";
 import { counted, LEAF_BYTES, lastOf, leaf, meeting, merge, number } from "../reduction-tasks.ts";
@@ -93,48 +92,36 @@ test("getSync can wait for a task that is held", async () => {
   expect(pool.store.getSync(large())).toBe(1);
 }, 60_000);
 
-longOnly(test)(
-  "a task can wait for a held task that is not among its arguments",
-  async () => {
-    await using pool = await open("meeting", 2);
-    const root = fold(Array.from({ length: 24 }, (_, i) => meeting.submit(i, 24)).reverse());
-    expect(await pool.get(root)).toBe(sumBelow(24));
-  },
-  60_000,
-);
+test("a task can wait for a held task that is not among its arguments", async () => {
+  await using pool = await open("meeting", 2);
+  const root = fold(Array.from({ length: 24 }, (_, i) => meeting.submit(i, 24)).reverse());
+  expect(await pool.get(root)).toBe(sumBelow(24));
+}, 60_000);
 
-longOnly(test)(
-  "a graph whose submission outlasts the pause does not cost the next graph its pause",
-  async () => {
-    using _timeouts = ownTimeouts({ quietCallerMs: FOREVER_MS });
-    await using pool = await open("slow-caller", 2);
-    for (const stallMs of [MAX_PAUSE_MS, 0]) {
-      const { done } = pool.progress();
-      const level = leaves(COUNT);
-      await until(() => pool.progress().done > done);
-      // Without a pause, the leaves fill the store meanwhile.
-      await Bun.sleep(1000);
-      const root = fold(level);
-      Bun.sleepSync(stallMs);
-      expect(await pool.get(root)).toBe(sumBelow(COUNT));
-    }
-  },
-  120_000,
-);
+test("a graph whose submission outlasts the pause does not cost the next graph its pause", async () => {
+  using _timeouts = ownTimeouts({ quietCallerMs: FOREVER_MS });
+  await using pool = await open("slow-caller", 2);
+  for (const stallMs of [MAX_PAUSE_MS, 0]) {
+    const { done } = pool.progress();
+    const level = leaves(COUNT);
+    await until(() => pool.progress().done > done);
+    // Without a pause, the leaves fill the store meanwhile.
+    await Bun.sleep(1000);
+    const root = fold(level);
+    Bun.sleepSync(stallMs);
+    expect(await pool.get(root)).toBe(sumBelow(COUNT));
+  }
+}, 120_000);
 
-longOnly(test)(
-  "without overflow, a tree whose leaves are all kept fails with the error of the full store",
-  async () => {
-    await using pool = await Pool.open("kept", {
-      workers: 2,
-      capacity: "16MiB",
-      lifetime: "last-close",
-      directory,
-      overflow: false,
-    });
-    const kept = leaves(COUNT);
-    await expect(pool.get(reduce([...kept], 2, false))).rejects.toThrow("StoreFullError");
-    expect(kept).toHaveLength(COUNT);
-  },
-  180_000,
-);
+test("without overflow, a tree whose leaves are all kept fails with the error of the full store", async () => {
+  await using pool = await Pool.open("kept", {
+    workers: 2,
+    capacity: "16MiB",
+    lifetime: "last-close",
+    directory,
+    overflow: false,
+  });
+  const kept = leaves(COUNT);
+  await expect(pool.get(reduce([...kept], 2, false))).rejects.toThrow("StoreFullError");
+  expect(kept).toHaveLength(COUNT);
+}, 180_000);
