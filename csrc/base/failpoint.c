@@ -7,7 +7,7 @@
 #include "platform/cpu/atomic.h"
 #include "platform/process/process.h"
 
-#ifdef PLASMID_DEBUG_CHECK
+#ifdef PM_HAS_FAILPOINTS
 static char armed_name[64];
 static uint32_t armed_count;
 static bool armed_stop;

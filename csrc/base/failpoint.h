@@ -1,18 +1,24 @@
 /* failpoint.h - assertions and failpoints (named points at which a test can kill or stop the process).
  *
- * Both are compiled out of release builds. Failpoints are named "operation:completed-step". */
+ * Both are compiled out of release builds. The build with AddressSanitizer has failpoints, because CI runs no other that
+ * does. Failpoints are named "operation:completed-step". */
 #ifndef PM_BASE_FAILPOINT_H
 #define PM_BASE_FAILPOINT_H
 
 #include <stdint.h>
 
-#ifdef PLASMID_DEBUG_CHECK
+#if defined(PLASMID_DEBUG_CHECK) || defined(__SANITIZE_ADDRESS__)
+#define PM_HAS_FAILPOINTS
 void pm_failpoint(const char *name);
 #define PM_FAILPOINT(name) pm_failpoint(name)
+#else
+#define PM_FAILPOINT(name) ((void)0)
+#endif
+
+#ifdef PLASMID_DEBUG_CHECK
 #include <assert.h>
 #define PM_ASSERT(condition) assert(condition)
 #else
-#define PM_FAILPOINT(name) ((void)0)
 #define PM_ASSERT(condition) ((void)0)
 #endif
 

@@ -2,7 +2,7 @@
  * recovery. A third finds every sealed object unchanged, and nothing else left by the dead processes except their pins.
  * The checker finds no fault, and the store works.
  *
- * Only debug builds have failpoints. Other builds report the test as skipped. */
+ * Only the presets debug and asan have failpoints. Other builds report the test as skipped. */
 #include <errno.h>
 #include <signal.h>
 #include <sys/stat.h>
@@ -232,7 +232,7 @@ static void open_and_operate(void) {
 
 int main(void) {
 	if (plasmid_test_crash_at("none", 0) == PLASMID_E_PLATFORM) {
-		printf("skipped: crash points are in debug builds only\n");
+		printf("skipped: only the presets debug and asan have failpoints\n");
 		return 0;
 	}
 	uint32_t deaths = 0, seconds = 0, sparse = getenv("PLASMID_TEST_QUICK") == NULL ? 3 : 1;
