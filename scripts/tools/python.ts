@@ -3,11 +3,12 @@ import { join } from "node:path";
 import { root } from "../paths.ts";
 import { installFromConda } from "./conda.ts";
 
-/** The conda packages for the Arrow tests. pyarrow-core suffices, because they need no query engine or Parquet. */
+/** The conda packages for the Arrow tests. pyarrow-core and libparquet suffice, because they need no query engine. */
 const ARROW_PACKAGES = [
   "python=3.12",
   "numpy=2.5.4",
   "pyarrow-core=25.0.0",
+  "libparquet=25.0.0",
   "pandas=3.0.6",
   "polars=1.44.2",
   "python-duckdb=1.5.1",

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { findPython } from "../../scripts/tools/python.ts";
+import { findArrowPython, findPython } from "../../scripts/tools/python.ts";
 import { fromArrow, loadArrow } from "../../src/formats/arrow.ts";
 import { explainFormat, type OwnFormat } from "../../src/formats/file-formats.ts";
 import { Tensor, toNpy } from "../../src/tensor/index.ts";
@@ -91,7 +91,7 @@ describe("over HTTP", () => {
   });
 });
 
-const python = findPython("pyarrow");
+const python = findArrowPython() ?? findPython("pyarrow");
 
 test.skipIf(python === undefined)("the suggested command converts Parquet", async () => {
   await loadArrow();
