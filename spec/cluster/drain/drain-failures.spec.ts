@@ -91,10 +91,12 @@ describe.skipIf(withoutDirectory)("a drain loses nothing", () => {
     await b.kill();
     c.server.child.kill("SIGCONT");
     await until(() => [named, ...refs].every(ref => c.store.internals.originOf(ref)!.isHere));
+    await until(() => keepsName(c));
     named[Symbol.dispose]();
     await b.start();
     await retire(a);
-    expect(keepsName(c)).toBe(true);
+    // Both are homes of its object now, so a later round may have moved the name back.
+    expect(keepsName(b) || keepsName(c)).toBe(true);
     await check();
   }, 120_000);
 

@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { StoreFullError, TimedOutError } from "../../../src/base/errors.ts";
 import { DEFAULT_TIMEOUTS } from "../../../src/base/timeouts.ts";
-import type { ObjectRef } from "../../../src/object/ref.ts";
+import { ObjectRef } from "../../../src/object/ref.ts";
 import { withoutDirectory } from "../../support/directory.ts";
 import { scaled } from "../../support/long.ts";
 import { until } from "../../support/until.ts";
@@ -66,13 +66,24 @@ describe.skipIf(withoutDirectory)("a full destination", () => {
     (await b.store.allocateAsync(Uint8Array, 12 * MIB)).abort();
     const early = Array.from({ length: 12 }, () => there(3 * MIB));
     const late = there(3 * MIB);
-    a.proxy!.bytesPerSecond = 30 * MIB;
+    await using seals = b.store.subscribe({ kinds: ["seal"] });
+    // No transfer ends before the server has the reader's request.
+    a.proxy!.bytesPerSecond = MIB / 8;
     const before = a.proxy!.passed;
     b.connection.prefetch(early);
-    await until(() => a.proxy!.passed > before + MIB);
-    expect(await b.store.get(late)).toHaveLength(3 * MIB);
+    await until(() => a.proxy!.passed > before + 32_768);
+    const got = b.store.get(late);
+    await until(async () => (await metricOf(b, "running_fetches")) === early.length + 1);
+    a.proxy!.bytesPerSecond = 30 * MIB;
+    expect(await got).toHaveLength(3 * MIB);
+    let ahead = 0;
+    for await (const event of seals) {
+      if (event.kind !== "seal" || event.bytes < 3 * MIB) continue;
+      if (late.equals(ObjectRef.parse(event.ref))) break;
+      ahead++;
+    }
     // Only prefetches that had already started came first.
-    expect(a.proxy!.passed - before).toBeLessThan(5 * 3 * MIB);
+    expect(ahead).toBeLessThan(4);
     expect(await b.store.get(early[0]!)).toHaveLength(3 * MIB);
   }, 60_000);
 });

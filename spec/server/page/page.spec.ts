@@ -604,22 +604,26 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
   test("loads a long list while the user scrolls, and keeps few DOM elements", async () => {
     using store = Store.open("main", { directory: server.directory });
     for (let i = 0; i < 1200; i++) store.put(i, { name: `many/${String(i).padStart(4, "0")}`, pin: true });
+    using cleanUp = new DisposableStack();
+    cleanUp.defer(() => {
+      for (let i = 0; i < 1200; i++) store.free(`many/${String(i).padStart(4, "0")}`);
+    });
     await using opened = await open({}, READ, "#/main/objects?prefix=many/");
     const { page, faults } = opened;
     await page.getByText("the first 500 objects").waitFor();
     const scroll = 'document.querySelector(".window").scrollTo(0, 1e9)';
-    while ((await page.getByText("1,200 objects").count()) === 0) {
+    // The last rows may need a further scroll after they were loaded.
+    while ((await page.locator("tr[aria-rowindex='1201'] a").count()) === 0) {
       await page.evaluate(scroll);
       await page.waitForTimeout(50);
     }
-    await page.evaluate(scroll);
-    await page.locator("tr[aria-rowindex='1201'] a").waitFor();
+    await page.locator("table[aria-rowcount='1201']").waitFor();
+    await page.getByText("1,200 objects", { exact: true }).first().waitFor();
     expect(await page.locator("tbody tr").count()).toBeLessThan(80);
     await page.locator("tr[aria-rowindex='1190'] a").focus();
     await page.keyboard.press("Tab");
     expect(await page.evaluate('document.activeElement.closest("tr").ariaRowIndex')).toBe("1191");
     expect(faults).toEqual([]);
-    for (let i = 0; i < 1200; i++) store.free(`many/${String(i).padStart(4, "0")}`);
   }, 60_000);
 
   test("scrolls through a million rows to the end and fills the window everywhere", async () => {
