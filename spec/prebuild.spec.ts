@@ -48,12 +48,11 @@ test("a build for this machine does not also build the cores of all targets", ()
 test.skipIf(typeof zig !== "string")(
   "two builds of the core in different directories are equal",
   async () => {
-    using one = temporaryFolder("prebuild");
-    using two = temporaryFolder("prebuild-elsewhere");
-    const [first, second] = await Promise.all([
-      buildIn(one.path, "linux-x64"),
-      buildIn(join(two.path, "deeper"), "linux-x64"),
-    ]);
+    using folder = temporaryFolder("prebuild");
+    // The other tests reuse the build in this checkout, through zig's cache.
+    const first = join(folder.path, "libplasmid.so");
+    await prebuild(zig as string, "linux-x64", first);
+    const second = await buildIn(join(folder.path, "deeper"), "linux-x64");
     expect(readFileSync(first).equals(readFileSync(second))).toBe(true);
   },
   240_000,
