@@ -8,6 +8,7 @@ import type { Outcome, Report } from "../test/report.ts";
 import { ALL_CORES, machine } from "../test/slots.ts";
 import { runSpecs, specsBelow } from "../test/specs.ts";
 
+const TOO_LARGE = "WebAssembly addresses only 4 GiB";
 const OTHERS = "it needs other processes or Workers with the same store";
 const DISK = "in-process stores cannot spill to disk";
 const FILE = "an in-process store has no file that a test could read, damage or move";
@@ -34,6 +35,8 @@ const FILES: ExceptedFiles = {
   "spec/store/follow/live-data-readers.spec.ts": OTHERS,
   "spec/store/model-deaths.spec.ts": OTHERS,
   "spec/store/read/private-views.spec.ts": MOVES,
+  "spec/store/huge.spec.ts": TOO_LARGE,
+  "spec/collections/huge.spec.ts": TOO_LARGE,
   "spec/store/processes.spec.ts": OTHERS,
   "spec/store/admin/resize.spec.ts": "an in-process store cannot grow",
   "spec/store/read/restore.spec.ts": DISK,

@@ -42,6 +42,7 @@ const ROWS: readonly Row[] = [
     on: ["linux-arm64-musl"],
     because: "it loads the core at run time, which a static program cannot do",
   },
+  { test: "spec/store/huge.spec.ts", on: ARM, because: LONG },
   { test: "spec/native/compile.spec.ts", on: ARM, because: LIMITS },
   { test: "spec/store/wait/awaited.spec.ts", on: ARM, because: LIMITS },
   { test: "spec/store/refs/collected.spec.ts", on: ARM, because: LIMITS },

@@ -9,7 +9,7 @@ import { delaysFor } from "./delays.ts";
 import { delayed, type Environment, seeded, shellLine, TEST_TIMEOUT_MS } from "./environment.ts";
 import { countOf, type JUnitResult, withJUnitReport } from "./junit.ts";
 import { type Outcome, sumOf, tally } from "./report.ts";
-import { machine, withSharedMemory } from "./slots.ts";
+import { machine, Slots, withSharedMemory } from "./slots.ts";
 import { readTimes, recordTimes, type Time } from "./times.ts";
 
 /** The spec files below a directory. */
@@ -35,6 +35,9 @@ export interface SpecOptions {
 const SPEC_TIMEOUT_MS = 300_000;
 /** Bun kills a test's children when it times out, so the processes of a test that takes this long are listed earlier. */
 const SLOW_TEST_MS = 15_000;
+
+/** Each of these files needs up to 14 GiB of memory. */
+const hugeSpecs = new Slots(1);
 
 /** A name pattern that selects no test. */
 const NO_TEST = "^\\b$";
@@ -70,7 +73,9 @@ export async function runSpecs(specs: readonly string[], options: SpecOptions = 
     return outcome;
   };
   const loadOf = (spec: string): number => (runsAlone(spec) ? Number.POSITIVE_INFINITY : 1);
-  const enqueue = (spec: string): Promise<Outcome> => machine.run(loadOf(spec), () => runOne(spec));
+  const start = (spec: string): Promise<Outcome> => machine.run(loadOf(spec), () => runOne(spec));
+  const enqueue = (spec: string): Promise<Outcome> =>
+    spec.endsWith("/huge.spec.ts") ? hugeSpecs.run(1, () => start(spec)) : start(spec);
   const { sharedMiBOf } = options;
   const outcomes = ordered.map(spec =>
     sharedMiBOf ? withSharedMemory(sharedMiBOf(spec), () => enqueue(spec)) : enqueue(spec),

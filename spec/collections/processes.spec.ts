@@ -1,9 +1,8 @@
 // Collections in other processes and on disk, and the memory that they need.
 import { expect, test } from "bun:test";
-import { freemem } from "node:os";
 import { join } from "node:path";
 import { builtLibrary, root } from "../../scripts/paths.ts";
-import { SharedList, SharedMap } from "../../src/collections/index.ts";
+import { SharedMap } from "../../src/collections/index.ts";
 import { run } from "../cli/plasmid.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { type Body, startProcess } from "../store/process.ts";
@@ -110,29 +109,6 @@ test("entries and buffers continue in further chunks", () => {
   expect(Bun.deepEquals([...map.values()], rows.with(1, rows[39]!))).toBe(true);
   expect(Bun.deepEquals(map.get(38), rows[38])).toBe(true);
 });
-
-test.if(freemem() > 12 * 2 ** 30)(
-  "a collection can exceed 4 GiB",
-  async () => {
-    const textOf = (i: number) => String(i).padEnd(2 ** 20, ".");
-    const store = freshStore({ capacity: "5GiB" });
-    const count = 4200;
-    const map = await store.get(
-      store.put(
-        SharedMap.from(
-          Array(count)
-            .keys()
-            .map(i => [i, { i, text: textOf(i) }]),
-        ),
-      ),
-    );
-    expect(map.byteLength).toBeGreaterThan(2 ** 32);
-    for (let i = 0; i < count; i++) expect(map.getIn(i, "i")).toBe(i);
-    expect(map.getIn(count - 1, "text") === textOf(count - 1)).toBe(true);
-    expect(() => SharedList.from(["x".repeat(2 ** 30)])).toThrow(/at most 1 GiB/);
-  },
-  600_000,
-);
 
 test(
   "several processes update a map through many merges in a store of three times its size",

@@ -1,5 +1,4 @@
 import { expect } from "bun:test";
-import { freemem } from "node:os";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
 import { arrowTest, pythonTest, runPython, WITH_ARROW } from "./python.ts";
 
@@ -149,26 +148,3 @@ for options in [{"max_objects": 2**32 + 100}, {"max_clients": 2**32 + 4}, {"capa
 `;
   expect(await runPython(program, freshStore().name)).toBe(Array(3).fill("ERR_PLASMID_INVALID").join("\n"));
 });
-
-pythonTest.if(freemem() > 14 * 2 ** 30)(
-  "a message of more than 2 GiB is read back, and one of 4 GiB is refused",
-  async () => {
-    const program = `
-store = Store.open(name)
-size = 2**31 + 5
-ref = store.put(["x" * size, "end"])
-text, end = store.get(ref)
-say([len(text) == size, end])
-del text
-try:
-    store.put("x" * 2**32)
-except EncodeError as error:
-    say(error)
-`;
-    expect((await runPython(program, freshStore({ capacity: "2200MiB" }).name)).split("\n")).toEqual([
-      "[True, 'end']",
-      expect.stringContaining("4 GiB or more"),
-    ]);
-  },
-  600_000,
-);

@@ -4,8 +4,7 @@ import { root } from "../../scripts/paths.ts";
 import { findArrowPython, findPython } from "../../scripts/tools/python.ts";
 import { directory } from "../store/fresh.ts";
 import { Child } from "../store/process.ts";
-import { outputOf } from "../support/child-output.ts";
-import { scaled } from "../support/long.ts";
+import { LONG_HANG_MS, outputOf } from "../support/child-output.ts";
 
 /** The interpreter; undefined if none has numpy. */
 export const python = findPython("numpy");
@@ -30,8 +29,8 @@ def say(line):
 name, *arguments = sys.argv[1:] or [None]
 `;
 
-/** The arguments of a program, and perhaps its standard input or another interpreter. */
-type Given = readonly (string | { stdin?: string; python?: string })[];
+/** The arguments of a program, and perhaps its standard input, another interpreter or a longer timeout. */
+type Given = readonly (string | { stdin?: string; python?: string; timeoutMs?: number })[];
 
 /** The command and environment of a Python program that finds the package of this checkout and the stores of this test. */
 function command(program: string, given: Given): [string[], Record<string, string | undefined>] {
@@ -64,6 +63,9 @@ export async function endPython(program: string, ...given: Given) {
   const input = given.find(one => typeof one !== "string")?.stdin;
   const stdin = input === undefined ? "ignore" : Buffer.from(input);
   const child = Bun.spawn(words, { env, stdin, stdout: "pipe", stderr: "pipe" });
-  const { stdout, stderr } = await outputOf(child, scaled(undefined, 600_000));
+  const { stdout, stderr } = await outputOf(
+    child,
+    given.find(one => typeof one !== "string")?.timeoutMs ?? LONG_HANG_MS,
+  );
   return { code: child.exitCode, signal: child.signalCode, stdout: stdout.trim(), stderr };
 }

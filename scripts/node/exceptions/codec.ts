@@ -58,6 +58,7 @@ export const TESTS: ExceptedTests = {
     ],
   ],
   "spec/codec/types/types.spec.ts": [["only Bun.file creates a Blob of a missing file", "a file that cannot be read"]],
+  "spec/collections/huge.spec.ts": [["the longest string of V8 has half that size", "a string of 1 GiB"]],
   "spec/collections/other-tools.spec.ts": [
     ["Jest's toEqual compares iterables in their order, as documented", "however they were built"],
   ],

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { freemem } from "node:os";
+import { totalmem } from "node:os";
 import { scaled } from "../../support/long.ts";
 import { runText } from "../../support/program.ts";
 
@@ -26,7 +26,7 @@ const programs: [string, number, string][] = [
 ];
 
 for (const [name, gib, text] of programs) {
-  test.if(freemem() > gib * GIB)(
+  test.if(totalmem() > 2 * gib * GIB)(
     name,
     async () => {
       const { code, stderr } = await runText(`import { decode, encode } from "plasmid-store/codec";\n${text}`);
