@@ -33,6 +33,9 @@ export function prebuiltLibrary(name: CoreName | TargetName): string {
   return join(root, "prebuilds", name, "libplasmid.so");
 }
 
+/** Nothing unwinds through the core, and without symbols its frames say little. The tables are a tenth of its size. */
+const NO_UNWIND_TABLES = ["-fno-asynchronous-unwind-tables", "-fno-unwind-tables"];
+
 /** Builds a core reproducibly with zig, which ships the headers of every C library. */
 export async function prebuild(zig: string, core: CoreName, library: string = prebuiltLibrary(core)): Promise<void> {
   const sources = coreSources(join(root, "csrc")).filter(path => path.endsWith(".c"));
@@ -49,7 +52,7 @@ export async function prebuild(zig: string, core: CoreName, library: string = pr
     // library that both have. At run time, both loaders find the symbol whichever library defines it.
     await link("-nostdlib", "-fno-stack-protector", "-Wl,-soname,libm.so.6", "-o", loader, "scripts/release/tls.c");
     await link(
-      ...["-Wl,--build-id=none", ...LINK_FLAGS, "-Icsrc", "-Icsrc/include", "-o", temporary],
+      ...[...NO_UNWIND_TABLES, "-Wl,--build-id=none", ...LINK_FLAGS, "-Icsrc", "-Icsrc/include", "-o", temporary],
       ...sources.map(path => relative(root, path)),
       loader,
     );
