@@ -1,12 +1,13 @@
-// The index from exported values to the modules that export them.
+// The index from exported values to the modules that export them. Indexing a module takes several times as long as
+// checking it for one value, so a query indexes only the modules that can change its answer.
 
 import { isModuleNamespaceObject, isProxy } from "node:util/types";
 import { currentExports } from "../../runtime/modules/loaded-modules.ts";
 import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isObject } from "../classes/intrinsics.ts";
-import { IDENTIFIER, isCapitalized, keysOf, memberOf } from "./members.ts";
-import { type LoadedModule, listModules, modules } from "./modules.ts";
+import { declares, IDENTIFIER, isCapitalized, keysOf, memberOf } from "./members.ts";
+import { type LoadedModule, listModules, modules, modulesOf } from "./modules.ts";
 
 /** A place where a value is exported. */
 export interface Site {
@@ -14,6 +15,8 @@ export interface Site {
   /** See `exportAt`. */
   readonly path: string;
 }
+
+const FUNCTION_KEYS = new Set(["length", "name"]);
 
 const sites = new WeakMap<object, Site[]>();
 /** The exported functions and constants, by the prototype that they have as `prototype`, or inherit from. */
@@ -23,18 +26,121 @@ const constants = new WeakMap<object, object[]>();
 /** What each module exported when it was indexed, if it had finished by then. */
 const indexed = new Map<LoadedModule, unknown>();
 
-export const sitesOf = (value: object): readonly Site[] => sites.get(value) ?? [];
-export const functionsWith = (prototype: object): readonly Callable[] => functions.get(prototype) ?? [];
-export const constantsWith = (prototype: object): readonly object[] => constants.get(prototype) ?? [];
+/** The modules that the index still lacks: the application's own, then the installed ones. */
+const pending = { own: new Set<LoadedModule>(), installed: new Set<LoadedModule>() };
+/** What a pending module exported when it was found to have no constants. */
+const withoutConstants = new Map<LoadedModule, unknown>();
 
-/** Indexes the modules that are new, were reloaded, or had not finished. */
+const pendingWith = ({ isInstalled }: LoadedModule): Set<LoadedModule> =>
+  isInstalled ? pending.installed : pending.own;
+
+/** Makes the queries include the modules that are new, were reloaded, or had not finished. */
 export function updateIndex(isOptional: boolean): void {
   if (!listModules(isOptional)) return;
   for (const module of modules) {
     // Installed packages are many, and are not edited while a program runs.
     if (indexed.has(module) && (module.isInstalled || indexed.get(module) === currentExports(module.key))) continue;
+    pendingWith(module).add(module);
+  }
+}
+
+/** Returns the places where a value is exported. If a module declares it, those that export it again may be missing. */
+export function sitesOf(value: object): readonly Site[] {
+  if (pending.own.size + pending.installed.size > 0 && !findOrigin(value)) indexAll();
+  return sites.get(value) ?? [];
+}
+
+export function functionsWith(prototype: object): readonly Callable[] {
+  indexAll();
+  return functions.get(prototype) ?? [];
+}
+
+/** Any module may export an instance of a class, except that no installed package knows those of the application. */
+export function constantsWith(prototype: object): readonly object[] {
+  const type = memberOf(prototype, "constructor");
+  const isOwn = isObject(type) && sites.get(type)?.every(({ module }) => !module.isInstalled);
+  for (const module of isOwn ? pending.own : allPending()) {
+    const known = withoutConstants.get(module);
+    if (known !== undefined && (module.isInstalled || known === currentExports(module.key))) continue;
     const { state } = module;
-    if (state !== undefined && addModule(module, state.exports) && state.isComplete) indexed.set(module, state.exports);
+    if (state === undefined || !state.isComplete || mayExportConstant(state.exports)) index(module);
+    else withoutConstants.set(module, state.exports);
+  }
+  return constants.get(prototype) ?? [];
+}
+
+function allPending(): LoadedModule[] {
+  return [...pending.own, ...pending.installed];
+}
+
+function indexAll(): void {
+  for (const module of allPending()) index(module);
+}
+
+function index(module: LoadedModule): void {
+  pendingWith(module).delete(module);
+  withoutConstants.delete(module);
+  const { state } = module;
+  if (state !== undefined && addModule(module, state.exports) && state.isComplete) indexed.set(module, state.exports);
+}
+
+/** Indexes the module that declares a value, or all modules of its library, and returns whether that was enough to name it. */
+function findOrigin(value: object): boolean {
+  // `constantsWith` has indexed every module that exports it.
+  if (typeof value !== "function") return sites.has(value);
+  const name = memberOf(value, "name");
+  if (typeof name !== "string" || !IDENTIFIER.test(name)) return false;
+  // An index file usually exports what others declare, and loses a tie.
+  const isOrigin = ({ module, path }: Site) =>
+    !path.includes(".") && (module.package.isLibrary || !module.isIndex) && declares(module.text(), name);
+  const indexOrigin = (): boolean => {
+    const origin = sites.get(value)?.find(isOrigin)?.module;
+    if (origin?.package.isLibrary)
+      for (const module of modulesOf(origin.packageName)) if (pendingWith(module).has(module)) index(module);
+    return origin !== undefined;
+  };
+  if (indexOrigin()) return true;
+  for (const module of allPending()) {
+    const exports = module.state?.exports;
+    if (exports !== value && !hasMember(exports, name, value) && !hasMember(exports, "default", value)) continue;
+    index(module);
+    if (indexOrigin()) return true;
+  }
+  return false;
+}
+
+function hasMember(exports: unknown, key: string, value: object): boolean {
+  try {
+    return memberOf(exports, key) === value;
+  } catch {
+    return false;
+  }
+}
+
+/** Whether an object is neither plain nor an array. */
+function isInstance(value: object): boolean {
+  const prototype = isProxy(value) ? null : (Object.getPrototypeOf(value) as object | null);
+  return prototype !== null && prototype !== Object.prototype && !Array.isArray(value);
+}
+
+/** A quick test that is true at least whenever `addModule` would find a constant. */
+function mayExportConstant(exports: unknown): boolean {
+  const isNamespace = isModuleNamespaceObject(exports);
+  try {
+    for (const key of isNamespace ? Object.keys(exports as object) : keysOf(exports)) {
+      const value = isNamespace ? (exports as Record<string, unknown>)[key] : memberOf(exports, key);
+      if (!isObject(value) || value === exports) continue;
+      if (typeof value === "object" && (key === "default" || isInstance(value))) return true;
+      if (key === "default" && keysOf(value).some(inner => !FUNCTION_KEYS.has(inner))) return true;
+      if (isProxy(value) || Array.isArray(value)) continue;
+      for (const inner of Object.getOwnPropertyNames(value)) {
+        const member = isCapitalized(inner) ? memberOf(value, inner) : undefined;
+        if (typeof member === "object" && member !== null && isInstance(member)) return true;
+      }
+    }
+    return false;
+  } catch {
+    return true;
   }
 }
 
@@ -80,11 +186,10 @@ function add(value: object, key: string, site: Site): void {
     const prototype = memberOf(value, "prototype");
     if (isObject(prototype)) getOrInsert(functions, prototype, []).push(value as Callable);
   } else {
-    const prototype = isProxy(value) ? null : (Object.getPrototypeOf(value) as object | null);
-    if (prototype === null || prototype === Object.prototype || Array.isArray(value)) return;
+    if (!isInstance(value)) return;
     // Any other exported object is likely to be modified, so a reader needs its own copy.
     if (!isCapitalized(key) && !Object.isFrozen(value)) return;
-    getOrInsert(constants, prototype, []).push(value);
+    getOrInsert(constants, Object.getPrototypeOf(value) as object, []).push(value);
   }
   sites.set(value, [site]);
 }

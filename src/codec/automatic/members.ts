@@ -15,6 +15,13 @@ export const isCapitalized = (key: string): boolean => key.charCodeAt(0) >= 0x41
 /** Escapes an identifier or the path of an export for a regular expression. */
 export const escaped = (name: string): string => name.replace(/[$.]/g, "\\$&");
 
+/** Whether a file appears to declare a name, instead of importing it. A wrong answer still selects a valid name. */
+export function declares(source: string, name: string): boolean {
+  const word = `${escaped(name)}(?![\\w$])`;
+  const declaration = String.raw`\b(?:class|function)[\s*]+${word}|[\s.]${word}\s*(?::[^=;\n]+)?=\s*(?:class|function|async|new|\()|\bexport\s+default\s+(?:class|function)\s*(?:extends\b|[({])`;
+  return new RegExp(declaration).test(source);
+}
+
 /**
  * The getters with which compilers define exports only return a variable or a property. Others may load modules or print
  * warnings.

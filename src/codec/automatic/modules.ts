@@ -47,6 +47,10 @@ export class LoadedModule {
     this.isInstalled = file.includes(`${sep}node_modules${sep}`);
   }
 
+  get isIndex(): boolean {
+    return /[/\\]index\.\w+$/.test(this.file);
+  }
+
   get package(): Package {
     this.#package ??= packageAt(dirname(this.file));
     return this.#package;

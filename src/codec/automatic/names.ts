@@ -1,6 +1,6 @@
 import { warnOnce } from "../../base/arguments.ts";
 import type { Callable } from "../classes/callable.ts";
-import { isClassLike } from "../classes/intrinsics.ts";
+import { isClassLike, isObject } from "../classes/intrinsics.ts";
 import { adoptClass } from "../classes/names.ts";
 import { ownConstructor } from "../classes/unsupported-reasons.ts";
 import { addConstant } from "./constants.ts";
@@ -47,7 +47,7 @@ function findName(value: object): AutomaticName | undefined {
   if (name === undefined) return undefined;
   known.set(value, name);
   const { prototype } = value as { prototype?: object };
-  for (const constant of constantsWith(Object(prototype))) {
+  for (const constant of isObject(prototype) ? constantsWith(prototype) : []) {
     const place = nameFor(constant);
     if (place !== undefined) addConstant(constant, place);
   }

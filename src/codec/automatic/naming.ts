@@ -7,7 +7,7 @@ import type { Name } from "../classes/callable.ts";
 import { globalClass, isClassLike, isEngineClass } from "../classes/intrinsics.ts";
 import { type Site, sitesOf } from "./exports.ts";
 import { forgetLookups, lookUp, preferModule, sameNameReason } from "./lookup.ts";
-import { escaped, exportAt, IDENTIFIER, isBuilder, memberOf } from "./members.ts";
+import { declares, escaped, exportAt, IDENTIFIER, isBuilder, memberOf } from "./members.ts";
 import { mainScript, textOf, warnIfUnlisted } from "./modules.ts";
 import { automaticModule, GLOBAL, MAIN_SCRIPT } from "./name.ts";
 import { isEntry, withoutExtension } from "./packages.ts";
@@ -102,7 +102,7 @@ function choose(sites: readonly Site[], ownName: string): Site {
         +!declares(module.text(), IDENTIFIER.test(ownName) ? ownName : path),
         +!module.package.isLibrary,
         +path.includes("."),
-        +/[/\\]index\.\w+$/.test(module.file),
+        +module.isIndex,
       ]);
   return best(
     sites.filter(({ module }) => (origin.package.isLibrary ? module.package === origin.package : module === origin)),
@@ -120,13 +120,6 @@ function best(sites: readonly Site[], scoresOf: (site: Site) => number[]): Site 
   const keyOf = (site: Site) =>
     `${scoresOf(site).map(score => score + 1)} ${site.module.specifiers[0]!.text} ${site.path}`;
   return sites.map(site => ({ site, key: keyOf(site) })).reduce((a, b) => (b.key < a.key ? b : a)).site;
-}
-
-/** Whether a file appears to declare a name, instead of importing it. A wrong answer still selects a valid name. */
-function declares(source: string, name: string): boolean {
-  const word = `${escaped(name)}(?![\\w$])`;
-  const declaration = String.raw`\b(?:class|function)[\s*]+${word}|[\s.]${word}\s*(?::[^=;\n]+)?=\s*(?:class|function|async|new|\()|\bexport\s+default\s+(?:class|function)\s*(?:extends\b|[({])`;
-  return new RegExp(declaration).test(source);
 }
 
 /** Explains why this process can't see the exports of most of its modules, if that is so. */

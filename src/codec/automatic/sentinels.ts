@@ -1,6 +1,7 @@
 // Finds sentinels such as the `NIL` node of a tree: objects of a module that methods recognize by identity. An instance
 // that holds one gets a copy of it, which they no longer recognize.
 
+import { isNative } from "../../runtime/values/is-native.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import { constantOf } from "./constants.ts";
@@ -18,15 +19,15 @@ export function sentinelOf(
   methods: readonly Callable[],
   usesOuter: (method: Callable, name: string) => boolean,
 ): string | undefined {
-  const modules = new Set<LoadedModule>();
-  for (let at: unknown = type; typeof at === "function"; at = Object.getPrototypeOf(at))
-    for (const { module } of sitesOf(at)) modules.add(module);
   const uses = methods.flatMap(method =>
     [...Function.prototype.toString.call(method).matchAll(COMPARED)]
       .map(([, name]) => ({ method, name: name! }))
       .filter(({ name }) => !NOT_SENTINELS.test(name)),
   );
   if (uses.length === 0) return undefined;
+  const modules = new Set<LoadedModule>();
+  for (let at: unknown = type; typeof at === "function" && !isNative(at as Callable); at = Object.getPrototypeOf(at))
+    for (const { module } of sitesOf(at)) modules.add(module);
   const names = [...new Set(uses.map(({ name }) => escaped(name)))].join("|");
   const declared = new RegExp(
     String.raw`\b(?:const|let|var) (${names})(?::[^=;\n]{1,80})? ?= ?(?:new |[[{]|Object\.(?:freeze|create)\()`,
