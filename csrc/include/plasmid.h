@@ -880,12 +880,16 @@ PLASMID_API int32_t plasmid_forced_collections(plasmid_store *store, plasmid_gc_
 enum plasmid_held_by {
 	PLASMID_HELD_ELSEWHERE = 0, /* by other processes */
 	PLASMID_HELD_HERE = 1,      /* by this process */
-	PLASMID_HELD_RUNNING = 2    /* by other processes or threads, and not by a process that a signal has stopped */
+	PLASMID_HELD_RUNNING = 2,   /* by other processes or threads, and not by a process that a signal has stopped */
+	PLASMID_HELD_EXACTLY = 4    /* flag: scan the whole object table */
 };
 
 /* Returns the size in KiB of the collectable objects that are held as `held_by`, an enum plasmid_held_by, says.
  * An object of at least 4 KiB is collectable if only leases and handles keep its bytes, and it is removed, replaced
- * under its name, or otherwise transient. Lock-free, but scans the object table. */
+ * under its name, or otherwise transient. Lock-free.
+ *
+ * It visits the large objects that this process holds, has replaced or has freed, and a small section of the
+ * table. So without EXACTLY, it may take several calls to find what only other processes have touched. */
 PLASMID_API int32_t plasmid_collectable(plasmid_store *store, uint32_t held_by);
 
 /* Returns the capacity in whole MiB, as this process last saw it. Lock-free. */

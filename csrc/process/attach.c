@@ -20,6 +20,7 @@
 #include "process/last_files.h"
 #include "process/segment.h"
 #include "segment/settings/settings.h"
+#include "object/holders/large_objects.h"
 
 #define REMOVAL_ATTEMPTS 20u
 #define REMOVAL_PAUSE_NS 1000000u
@@ -39,6 +40,9 @@ static int32_t allocate_counts(pm_client *client) {
 			return pm_fail_errno("allocating reference counts");
 		*all[i] = at;
 	}
+	client->held.large = pm_memory_alloc(pm_large_set_bytes(client), false);
+	if (client->held.large == NULL)
+		return pm_fail_errno("allocating reference counts");
 	/* Fail now rather than at the first put, because an in-process open can collect closed stores and retry. */
 	return pm_tokens_reserve(client) ? 0 : pm_fail_errno("allocating handles");
 }
@@ -259,6 +263,9 @@ void pm_detach(pm_client *client) {
 		pm_memory_free(client->held.fixed_leases, bytes);
 	if (client->views.cow_states != NULL)
 		pm_memory_free(client->views.cow_states, bytes);
+	if (client->held.large != NULL)
+		pm_memory_free(client->held.large, pm_large_set_bytes(client));
+	client->held.large = NULL;
 	client->held.leases = client->held.handles = client->held.fixed_leases = client->views.cow_states = NULL;
 }
 

@@ -20,7 +20,7 @@ const GENERATIONS = ["young", "full"] as const;
 const FULL_EVERY = 16;
 /** The share of the store at which views that the engine doesn't count warrant a collection. */
 const BATCH_SHARE = 1 / 8;
-/** After a scan of the object table, wait this many times its duration. */
+/** After a search for collectable objects, wait this many times its duration. */
 const SCAN_PAUSE = 20;
 /** If the timer is overdue by this much, the event loop is assumed to be blocked, and store calls poll instead. */
 const BLOCKED_LOOP_MS = 5;

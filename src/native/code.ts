@@ -63,7 +63,7 @@ export const ExportFlag = { OWNED: 1, SHARED: 2 } as const;
 export const Shortage = { MEMORY: 0, DISK: 1, SLOTS: 2 } as const;
 
 /** The values of the C enum `plasmid_held_by` in plasmid.h. */
-export const HeldBy = { ELSEWHERE: 0, HERE: 1, RUNNING: 2 } as const;
+export const HeldBy = { ELSEWHERE: 0, HERE: 1, RUNNING: 2, EXACTLY: 4 } as const;
 
 /** The values of the C enum `plasmid_open_flag` in plasmid.h. */
 export const OpenFlag = {

@@ -73,8 +73,6 @@ PLASMID_API int32_t plasmid_stats_of(plasmid_store *store, plasmid_stats *stats)
 	pm_drain_released(client, PM_DRAIN_MANY);
 	const pm_superblock *super = client->super;
 	const pm_client_record *record = &client->records[client->slot];
-	uint32_t leases, handles;
-	pm_held_objects(client, &leases, &handles);
 	const uint64_t committed = pm_committed_bytes(client) + pm_stray_bytes(client);
 	*stats = (plasmid_stats){
 			.capacity = pm_capacity(client),
@@ -100,8 +98,8 @@ PLASMID_API int32_t plasmid_stats_of(plasmid_store *store, plasmid_stats *stats)
 			.max_objects = pm_max_objects(client),
 			.max_clients = pm_client_limit(client),
 			.clients = clients_of(client),
-			.leases = leases - pm_unused_objects(client),
-			.handles = handles,
+			.leases = client->held.leased - pm_unused_objects(client),
+			.handles = client->held.handled,
 			.tokens = client->tokens.live,
 			.subscribers = super->subscribers,
 			.checksums = pm_sums_enabled(client),
@@ -109,6 +107,7 @@ PLASMID_API int32_t plasmid_stats_of(plasmid_store *store, plasmid_stats *stats)
 	if (client->spill != NULL)
 		add_spill(client, stats);
 	pm_exit_call(store);
+	stats->handles += pm_inline_handles_added(client);
 	return 0;
 }
 

@@ -505,6 +505,7 @@ static int32_t close_store(plasmid_store *store, bool by_notifier) {
 	pm_notify_sockets_changed(client);
 	if (!store->kept)
 		recycle_exchange(store->exchange);
+	client->held.closed_inline_handles += store->inline_handles;
 	free(store->rows);
 	free(store->reference_rows);
 	store->rows = store->reference_rows = NULL;

@@ -16,10 +16,13 @@ PLASMID_API int32_t plasmid_collectable(plasmid_store *store, uint32_t held_by) 
 	int32_t r = pm_usable(store);
 	if (r != 0)
 		return r;
+	const bool is_exact = (held_by & PLASMID_HELD_EXACTLY) != 0;
+	held_by &= ~(uint32_t)PLASMID_HELD_EXACTLY;
 	const pm_holder_filter filter = {.own = held_by == PLASMID_HELD_HERE ||
 	                                        (held_by == PLASMID_HELD_RUNNING && pm_other_threads(store) > 0),
 	                                 .others = held_by != PLASMID_HELD_HERE,
-	                                 .skips_stopped = held_by == PLASMID_HELD_RUNNING};
+	                                 .skips_stopped = held_by == PLASMID_HELD_RUNNING,
+	                                 .is_exact = is_exact};
 	uint64_t kib = pm_to_bytes(store->client, pm_collectable_granules(store->client, filter)) >> 10;
 	return kib < INT32_MAX ? (int32_t)kib : INT32_MAX;
 }

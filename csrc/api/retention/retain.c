@@ -173,11 +173,8 @@ PLASMID_API void plasmid_confirm_view(double context) {
 }
 
 PLASMID_API void plasmid_end_use(double context) {
-	pm_token *at = token_of(context);
-	if (at == NULL)
-		return;
-	pm_store_relaxed(&at->ended_use, 1);
-	pm_store_relaxed(&client_of((uint64_t)context)->has_unused, true);
+	if (token_of(context) != NULL)
+		pm_token_end_use(client_of((uint64_t)context), (uint32_t)(uint64_t)context);
 }
 
 PLASMID_API const void *plasmid_sealed_bytes(double context, const void *at) {

@@ -16,6 +16,7 @@
 #include "object/structures/session.h"
 #include "object/structures/structure.h"
 #include "object/structures/structure_formats.h"
+#include "object/holders/large_objects.h"
 #include "object/holders/token.h"
 #include "platform/time/clock.h"
 #include "process/notifier.h"
@@ -94,6 +95,7 @@ static int32_t lease(plasmid_store *store, uint32_t slot, plasmid_structure *str
 		return pm_fail(PLASMID_E_NO_MEMORY, "no memory for a lease");
 	pm_token_at(client, token)->count = PM_MAPPING_FIXED;
 	pm_lease_add_fixed(client, slot);
+	pm_large_set_remove(client, slot); /* it is closed, not collected, and a process may have thousands */
 	pm_update_retention(client, slot);
 	pm_structure_invalidate_copies(client, slot);
 	structure->bytes = entry->bytes;

@@ -4,12 +4,14 @@
 #include "segment/layout/entry.h"
 #include "segment/lock/lock.h"
 
+#define SWEPT_SLOTS 2048u
+
 /* A channel's message that has been received is GONE. */
 static bool is_removed(uint32_t state) {
 	return state == PLASMID_FREED || state == PLASMID_GONE;
 }
 
-/* Only small objects have inline handles, so the scan reads no entry of an object that is not held. */
+/* Only small objects have inline handles, so the sweep reads no entry of an object that is not held. */
 static uint64_t holder_bits(const pm_client *client, uint32_t slot, uint32_t word) {
 	const uint64_t leases = pm_load_relaxed(&pm_leases_at(client, slot)[word]);
 	const uint64_t handles = pm_load_relaxed(&pm_handles_at(client, slot)[word]);
@@ -53,14 +55,58 @@ PM_RACY static uint32_t collectable_granules(const pm_entry *entry) {
 	return collectable && granules >= PM_COLLECTABLE_GRANULES ? granules : 0;
 }
 
-PM_RACY uint64_t pm_collectable_granules(const pm_client *client, pm_holder_filter filter) {
-	uint32_t used = client->super->entries_used;
-	uint64_t total = 0;
+/* Adds the collectable objects of `count` slots to the set. A process cannot know of all that others hold. */
+PM_RACY static void sweep(pm_client *client, uint32_t used, uint32_t count) {
+	uint32_t slot = pm_load_relaxed(&client->held.large_sweep);
+	for (uint32_t i = 0; i < count && i < used; i++) {
+		slot = slot < used ? slot + 1 : 1;
+		if (is_held_by(client, slot, (pm_holder_filter){.others = true}) && collectable_granules(pm_entry_at(client, slot)))
+			pm_large_set_add(client, slot);
+	}
+	pm_store_relaxed(&client->held.large_sweep, slot);
+}
+
+PM_RACY static bool belongs_in_set(const pm_client *client, uint32_t slot) {
+	const pm_entry *entry = pm_entry_at(client, slot);
+	if (pm_state_of(entry) == PLASMID_ABSENT || !pm_may_be_large(entry))
+		return false;
+	return is_held_by(client, slot, (pm_holder_filter){.own = true}) || collectable_granules(entry) != 0;
+}
+
+/* Returns the granules of a member that passes the filter. Removes it from the set if it no longer belongs there. */
+PM_RACY static uint32_t visit(pm_client *client, uint32_t slot, pm_holder_filter filter, client_states *states) {
+	if (!belongs_in_set(client, slot)) {
+		pm_large_set_remove(client, slot);
+		/* Another thread may have added it again just before that. */
+		if (!belongs_in_set(client, slot))
+			return 0;
+		pm_large_set_add(client, slot);
+	}
+	const uint32_t granules = collectable_granules(pm_entry_at(client, slot));
+	const bool counts = granules != 0 && is_held_by(client, slot, filter);
+	return counts && !(filter.skips_stopped && has_stopped_holder(client, slot, states)) ? granules : 0;
+}
+
+PM_RACY uint64_t pm_collectable_granules(pm_client *client, pm_holder_filter filter) {
+	const uint32_t high = client->super->entries_used;
+	const uint32_t used = high < client->plan.max_objects ? high : client->plan.max_objects;
+	uint64_t *set = client->held.large, *summary = set + pm_large_set_words(client), total = 0;
 	client_states states = {0};
-	for (uint32_t slot = 1; slot <= used && slot <= client->plan.max_objects; slot++) {
-		const uint32_t granules = is_held_by(client, slot, filter) ? collectable_granules(pm_entry_at(client, slot)) : 0;
-		if (granules != 0 && !(filter.skips_stopped && has_stopped_holder(client, slot, &states)))
-			total += granules;
+	if (filter.others)
+		sweep(client, used, filter.is_exact ? used : SWEPT_SLOTS);
+	for (uint32_t i = 0; i <= used / 4096; i++) {
+		for (uint64_t words = pm_load(&summary[i]); words != 0; words &= words - 1) {
+			const uint32_t word = i * 64 + (uint32_t)__builtin_ctzll(words);
+			for (uint64_t bits = pm_load(&set[word]); bits != 0; bits &= bits - 1) {
+				const uint32_t slot = word * 64 + (uint32_t)__builtin_ctzll(bits);
+				total += slot <= used ? visit(client, slot, filter, &states) : 0;
+			}
+			if (pm_load(&set[word]) != 0)
+				continue;
+			pm_and(&summary[i], ~(1ull << word % 64));
+			if (pm_load(&set[word]) != 0)
+				pm_or(&summary[i], 1ull << word % 64);
+		}
 	}
 	return total;
 }

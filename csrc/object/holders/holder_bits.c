@@ -3,7 +3,9 @@
 #include <string.h>
 
 #include "base/failpoint.h"
+#include "object/holders/large_objects.h"
 #include "platform/cpu/atomic.h"
+#include "segment/client/registry.h"
 
 static void set(uint64_t *words, uint32_t record) {
 	pm_store(&words[record / 64], pm_load_relaxed(&words[record / 64]) | 1ull << (record % 64));
@@ -24,29 +26,27 @@ static void set_inline_handle(pm_client *client, uint32_t slot, uint32_t holder)
 	pm_store(&pm_entry_at(client, slot)->inline_handle, (uint8_t)holder);
 }
 
-void pm_held_objects(pm_client *client, uint32_t *leased, uint32_t *handled) {
-	/* The scan below also clears the flag of each block of slots in which this process holds nothing. It must not do so
-	 * while the process has preallocated entries, because a put into one adds a handle without the lock. */
-	bool all_counted = pm_load(&client->records[client->slot].preallocated) == 0;
-	uint32_t used = pm_slots_used(client), shift = client->held.block_shift;
-	*leased = *handled = 0;
-	for (uint32_t block = 0; block <= used >> shift; block++) {
-		if (pm_load_relaxed(&client->held.blocks[block]) == 0)
-			continue;
-		uint32_t before = *leased + *handled;
-		for (uint32_t slot = block << shift; slot <= used && slot >> shift == block; slot++) {
-			*leased += client->held.leases[slot] > 0;
-			*handled += pm_load_relaxed(&client->held.handles[slot]) > 0;
-		}
-		if (all_counted && *leased + *handled == before)
-			pm_store_relaxed(&client->held.blocks[block], 0);
-	}
+uint32_t pm_inline_handles_added(const pm_client *client) {
+	pm_mutex_lock(&pm_registry_mutex);
+	uint32_t count = client->held.closed_inline_handles;
+	for (const plasmid_store *store = client->stores.first; store != NULL; store = store->next)
+		count += pm_load(&store->inline_handles);
+	pm_mutex_unlock(&pm_registry_mutex);
+	return count;
+}
+
+/* Sets this process's bit in `words`, which belong to `slot`. */
+static inline void begin_holding(pm_client *client, uint32_t slot, uint64_t *words) {
+	pm_held_block_use(client, slot);
+	set(words, client->slot);
+	if (__builtin_expect(pm_may_be_large(pm_entry_at(client, slot)), 0))
+		pm_large_set_add(client, slot);
 }
 
 void pm_lease_add(pm_client *client, uint32_t slot, uint32_t count) {
 	if (client->held.leases[slot] == 0) {
-		pm_held_block_use(client, slot);
-		set(pm_leases_at(client, slot), client->slot);
+		begin_holding(client, slot, pm_leases_at(client, slot));
+		client->held.leased++;
 	}
 	/* atomic, because the signal handler reads the count */
 	pm_store_relaxed(&client->held.leases[slot], client->held.leases[slot] + count);
@@ -57,23 +57,29 @@ void pm_lease_add_fixed(pm_client *client, uint32_t slot) {
 	pm_lease_add(client, slot, 1);
 }
 
-void pm_handle_add(pm_client *client, uint32_t slot) {
+/* Returns true if it is the first handle. */
+static inline bool add_handle(pm_client *client, uint32_t slot) {
 	uint32_t count = client->held.handles[slot];
 	pm_store_relaxed(&client->held.handles[slot], count + 1); /* atomic, because lock-free puts race with readers */
-	if (count != 0)
-		return;
-	pm_held_block_use(client, slot);
-	set(pm_handles_at(client, slot), client->slot);
+	if (count == 0)
+		begin_holding(client, slot, pm_handles_at(client, slot));
+	return count == 0;
+}
+
+void pm_handle_add(pm_client *client, uint32_t slot) {
+	client->held.handled += add_handle(client, slot);
 }
 
 /* pm_preallocation_add has flagged the slot's block. The count is not 0 only if damage has freed a slot with handles. */
-void pm_handle_add_inline(pm_client *client, uint32_t slot) {
-	if (client->slot >= UINT8_MAX || client->held.handles[slot] != 0) {
-		pm_handle_add(client, slot);
+void pm_handle_add_inline(plasmid_store *store, uint32_t slot) {
+	pm_client *client = store->client;
+	if (client->slot < UINT8_MAX && client->held.handles[slot] == 0) {
+		pm_store_relaxed(&client->held.handles[slot], 1);
+		set_inline_handle(client, slot, client->slot + 1);
+	} else if (!add_handle(client, slot)) {
 		return;
 	}
-	pm_store_relaxed(&client->held.handles[slot], 1);
-	set_inline_handle(client, slot, client->slot + 1);
+	pm_store_relaxed(&store->inline_handles, store->inline_handles + 1);
 }
 
 bool pm_lease_drop(pm_client *client, uint32_t slot) {
@@ -81,6 +87,7 @@ bool pm_lease_drop(pm_client *client, uint32_t slot) {
 	pm_store_relaxed(&client->held.leases[slot], client->held.leases[slot] - 1);
 	if (client->held.leases[slot] != 0)
 		return false;
+	client->held.leased--;
 	clear(pm_leases_at(client, slot), client->slot);
 	return true;
 }
@@ -91,6 +98,7 @@ bool pm_handle_drop(pm_client *client, uint32_t slot) {
 	pm_store_relaxed(&client->held.handles[slot], count);
 	if (count != 0)
 		return false;
+	client->held.handled--;
 	if (pm_inline_handle(client, slot) == client->slot + 1)
 		set_inline_handle(client, slot, 0);
 	else

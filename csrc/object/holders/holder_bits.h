@@ -20,23 +20,24 @@ void pm_lease_add_fixed(pm_client *client, uint32_t slot);
 void pm_handle_add(pm_client *client, uint32_t slot);
 /* Like pm_handle_add, for a preallocated entry that this thread has taken. Needs no lock, because no other process can
  * have a handle on it yet. */
-void pm_handle_add_inline(pm_client *client, uint32_t slot);
+void pm_handle_add_inline(plasmid_store *store, uint32_t slot);
 
 /* Each drops one lease or handle, and returns true if it was this process's last on the object. The caller must then
  * call pm_update_retention. */
 bool pm_lease_drop(pm_client *client, uint32_t slot);
 bool pm_handle_drop(pm_client *client, uint32_t slot);
 
-/* Flags the block of slots that contains `slot` as one in which this process holds objects, so that pm_held_objects
- * scans it. */
+/* Flags the block of slots that contains `slot` as one in which this process holds objects, so that
+ * pm_reap_prepare scans it. */
 static inline void pm_held_block_use(pm_client *client, uint32_t slot) {
 	uint8_t *block = &client->held.blocks[slot >> client->held.block_shift];
 	if (pm_load_relaxed(block) == 0)
 		pm_store_relaxed(block, 1);
 }
 
-/* Counts the objects that this process leases, and those that it has handles on. */
-void pm_held_objects(pm_client *client, uint32_t *leased, uint32_t *handled);
+/* Returns what `held.handled` lacks, modulo 2^32: each store counts its lock-free puts itself, so that they need no atomic
+ * addition. Call it without the lock. */
+uint32_t pm_inline_handles_added(const pm_client *client);
 
 static inline uint32_t pm_inline_handle(const pm_client *client, uint32_t slot) {
 	return pm_load_relaxed(&pm_entry_at(client, slot)->inline_handle);

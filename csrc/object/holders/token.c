@@ -333,19 +333,66 @@ void pm_released_recycle_first(pm_client *client) {
 	pm_prefetch_write(pm_token_at(client, pm_token_at(client, next)->next));
 }
 
+/* A bit of `unused_tokens` stands for a run of 64 tokens, and for every 4,096th run after it. */
+#define UNUSED_RUN 64u
+#define UNUSED_BITS 4096u
+
+void pm_token_end_use(pm_client *client, uint32_t token) {
+	const uint32_t bit = token / UNUSED_RUN % UNUSED_BITS;
+	pm_store_relaxed(&pm_token_at(client, token)->ended_use, 1);
+	pm_or(&client->unused_tokens[bit / 64], 1ull << bit % 64);
+}
+
+typedef struct slot_list {
+	uint32_t *slots;
+	uint32_t count, capacity;
+} slot_list;
+
+/* Appends the slots of the unused views that a bit stands for. Returns false if there are none. */
+static bool list_unused(const pm_client *client, uint32_t bit, slot_list *list) {
+	bool has_any = false;
+	for (uint32_t run = bit * UNUSED_RUN; run < client->tokens.high; run += UNUSED_BITS * UNUSED_RUN) {
+		for (uint32_t token = run == 0 ? 1 : run; token < run + UNUSED_RUN && token < client->tokens.high; token++) {
+			const pm_token *at = pm_token_at(client, token);
+			const uint32_t slot = at->kind == PM_TOKEN_LEASE ? at->slot : at->kind == PM_TOKEN_DRAFT ? at->viewed : 0;
+			if (slot == 0 || pm_load_relaxed(&at->ended_use) == 0)
+				continue;
+			has_any = true;
+			if (list->count == list->capacity) {
+				uint32_t *slots = realloc(list->slots, (2 * (size_t)list->capacity + UNUSED_RUN) * sizeof *slots);
+				if (slots == NULL)
+					return true;
+				*list = (slot_list){slots, list->count, 2 * list->capacity + UNUSED_RUN};
+			}
+			list->slots[list->count++] = slot;
+		}
+	}
+	return has_any;
+}
+
+static int compare_slots(const void *a, const void *b) {
+	const uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+	return (x > y) - (x < y);
+}
+
 /* The count is computed on demand, because maintaining it would require the lock whenever a view is released. */
 uint32_t pm_unused_objects(pm_client *client) {
-	if (!pm_load_relaxed(&client->has_unused))
-		return 0;
-	uint32_t used = pm_slots_used(client), objects = 0;
-	uint32_t *unused = calloc((size_t)used + 1, sizeof *unused);
-	for (uint32_t token = 1; unused != NULL && token < client->tokens.high; token++) {
-		const pm_token *at = pm_token_at(client, token);
-		uint32_t slot = at->kind == PM_TOKEN_LEASE ? at->slot : at->kind == PM_TOKEN_DRAFT ? at->viewed : 0;
-		if (slot != 0 && slot <= used && pm_load_relaxed(&at->ended_use) != 0)
-			objects += ++unused[slot] == client->held.leases[slot];
+	slot_list list = {0};
+	for (uint32_t word = 0; word < UNUSED_BITS / 64; word++) {
+		uint64_t *filter = &client->unused_tokens[word];
+		for (uint64_t left = pm_load(filter) == 0 ? 0 : pm_exchange(filter, 0); left != 0; left &= left - 1)
+			if (list_unused(client, word * 64 + (uint32_t)__builtin_ctzll(left), &list))
+				pm_or(filter, left & -left);
 	}
-	free(unused);
+	if (list.slots == NULL)
+		return 0;
+	qsort(list.slots, list.count, sizeof *list.slots, compare_slots);
+	uint32_t objects = 0;
+	for (uint32_t i = 0, views = 0; i < list.count; i++) {
+		views = i > 0 && list.slots[i] == list.slots[i - 1] ? views + 1 : 1;
+		objects += views == client->held.leases[list.slots[i]];
+	}
+	free(list.slots);
 	return objects;
 }
 

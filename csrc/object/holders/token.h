@@ -81,6 +81,9 @@ static inline uint64_t pm_context(const pm_client *client, uint32_t token) {
 	return (uint64_t)client->index << 32 | token;
 }
 
+/* Marks a view as unused. Lock-free. */
+void pm_token_end_use(pm_client *client, uint32_t token);
+
 /* Counts the objects that this process leases only through views whose use has ended; see plasmid_end_use. */
 uint32_t pm_unused_objects(pm_client *client);
 

@@ -187,11 +187,13 @@ bool pm_lane_drain_all(plasmid_store *store) {
 
 /* Writes the item into a preallocated entry that it has taken, and seals it. Writes every field that the checksum
  * covers, because the entry may have been corrupted since it was preallocated. */
-static void seal(pm_client *client, const pm_token *at, const plasmid_item *item, uint32_t flags, uint64_t name_order) {
+static void seal(plasmid_store *store, const pm_token *at, const plasmid_item *item, uint32_t flags,
+                 uint64_t name_order) {
+	pm_client *client = store->client;
 	const uint32_t slot = at->slot, bytes = item->inband_bytes;
 	const uint64_t offset = pm_to_bytes(client, pm_packed_extent_start(at->extent));
 	pm_entry *entry = pm_entry_at(client, slot);
-	pm_handle_add_inline(client, slot);
+	pm_handle_add_inline(store, slot);
 	pm_store_relaxed(&entry->extent, at->extent);
 	pm_store_relaxed(&entry->bytes, bytes);
 	pm_store_relaxed(&entry->parts, bytes);
@@ -225,7 +227,7 @@ static bool put(plasmid_store *store, plasmid_item *item, uint32_t granules, uin
 	if (token == 0)
 		return false;
 	pm_token *at = pm_token_at(client, token);
-	seal(client, at, item, flags, name_order);
+	seal(store, at, item, flags, name_order);
 	pm_preallocation_used(client, at);
 	pm_ref_of(client, at->slot, &item->ref);
 	item->token = token;

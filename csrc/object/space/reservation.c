@@ -157,7 +157,7 @@ uint32_t pm_preallocation_put(plasmid_store *store, uint32_t granules, uint32_t 
 	plasmid_exchange *exchange = store->exchange;
 	pm_entry *entry = pm_entry_at(client, slot);
 	PM_FAILPOINT("preallocate:taken");
-	pm_handle_add_inline(client, slot);
+	pm_handle_add_inline(store, slot);
 	/* Rewrite every field that the checksum covers, because the entry may have been corrupted since it was reserved. Skip
 	 * fields that are already correct, because a lock holder may be reading them. */
 	if (__builtin_expect(pm_load_relaxed(&entry->extent) != extent, 0))

@@ -167,6 +167,10 @@ typedef struct pm_client_held {
 	uint64_t array_bytes;           /* size of each array */
 	uint8_t blocks[PM_HELD_BLOCKS]; /* one flag per block of 2^block_shift slots: this process may hold objects there */
 	uint32_t block_shift;
+	uint32_t leased, handled;       /* how many slots have a positive count; see pm_inline_handles_added */
+	uint32_t closed_inline_handles; /* the sum of `inline_handles` of the closed stores */
+	uint64_t *large;                /* see object/holders/large_objects.h */
+	uint32_t large_sweep;           /* the slot at which the search for the large objects of other processes continues */
 } pm_client_held;
 
 /* Tracks this process's views that point to private pages instead of shared memory; see
@@ -318,11 +322,11 @@ typedef struct pm_client {
 	pm_lane *lane;                      /* the lane, while `lock_thread` is in it; otherwise NULL */
 	uint32_t contention;                /* enum pm_contention */
 	pm_pending_wakeups pending_wakeups; /* wake-ups to deliver on unlock; guarded by the store's lock */
-	uint32_t quota;                     /* heap granules that this client's objects may use; 0: no limit */
-	uint32_t index;                     /* position in this process's registry of clients */
-	bool enlisted;                      /* this client's record is published; true from attach to detach */
-	bool has_unused;                    /* set by the first call of plasmid_end_use */
-	bool owns_pins;                     /* there may be pins to release when this process exits */
+	uint32_t quota;                               /* heap granules that this client's objects may use; 0: no limit */
+	uint32_t index;                               /* position in this process's registry of clients */
+	bool enlisted;                                /* this client's record is published; true from attach to detach */
+	uint64_t unused_tokens[64];                   /* a filter of the tokens with `ended_use`; see pm_unused_objects */
+	bool owns_pins;                               /* there may be pins to release when this process exits */
 	/* the file is a copy of a store that was in use; cleared once plasmid_open reports it */
 	bool copied_in_use;
 	uint32_t refused; /* enum pm_refusal: the reason why all calls fail, or 0 */
@@ -424,7 +428,8 @@ struct plasmid_store {
 	/* Whether this thread is waiting, and the notification counts at which its last finished and its current round of
 	 * name lookups began; see segment/wait/awaited_names.h. */
 	uint32_t waits, seen, lookup_generation;
-	uint32_t wake_sent; /* a wake-up is pending */
+	uint32_t wake_sent;      /* a wake-up is pending */
+	uint32_t inline_handles; /* how many handles its lock-free puts have added; see pm_inline_handles_added */
 	uint32_t events;
 	uint32_t destroyed_reported; /* the event loop has been notified of the store's destruction */
 	uint32_t space_seen;         /* value of the client's `wake` counter before this store last tried to allocate */

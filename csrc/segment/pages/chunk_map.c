@@ -38,6 +38,10 @@ uint32_t pm_hole_granules(const pm_client *client, uint32_t from, uint32_t to) {
 	pm_chunks chunks = pm_chunks_touching(from, to);
 	uint32_t granules = 0;
 	for (uint32_t chunk = chunks.first; chunk < chunks.end; chunk++) {
+		if (pm_load(&map->holes[chunk / 64]) == 0) {
+			chunk |= 63;
+			continue;
+		}
 		uint32_t start = pm_chunk_start(chunk), end = pm_chunk_start(chunk + 1);
 		if (pm_chunk_test(map->holes, chunk))
 			granules += (end < to ? end : to) - (start > from ? start : from);

@@ -45,7 +45,8 @@ export class SpaceReuse {
     if (this.#written < MIB) return false;
     this.#written = 0;
     // Refresh `#unreleased`, in case a reader that was blocked has since released its objects.
-    if (this.#unreleased > 0 && bytes >= this.#unreleased / 16) this.expectsRelease();
+    if (this.#unreleased > 0 && bytes >= this.#unreleased / 16)
+      this.#unreleased = Math.min(this.#unreleased, this.#gc.bytesHeld(HeldBy.RUNNING));
     this.#gc.poll();
     this.unreachable.removeBefore(bytes);
     if (!this.#mayBenefit(bytes)) return false;
@@ -74,7 +75,7 @@ export class SpaceReuse {
 
   /** Whether other processes may release collectable objects on request. `isLast` gives up on those they hold now. */
   expectsRelease(isLast = false): boolean {
-    const held = this.#gc.bytesHeld(HeldBy.RUNNING);
+    const held = this.#gc.bytesHeld(HeldBy.RUNNING | HeldBy.EXACTLY);
     this.#unreleased = isLast ? held : Math.min(this.#unreleased, held);
     return held > GROWTH * this.#unreleased;
   }
