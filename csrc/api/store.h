@@ -24,6 +24,10 @@ static inline int32_t pm_usable(const plasmid_store *store) {
 /* Returns how many stores other threads of this process have open on the same segment. */
 int32_t pm_other_threads(const plasmid_store *store);
 
+/* Like plasmid_find, and fills *object. */
+struct pm_entry_copy;
+int32_t pm_find_name(plasmid_store *store, uint32_t name_bytes, struct pm_entry_copy *object);
+
 /* Takes the lock, then updates the LRU order for this store's earlier reads that found the lock busy. Returns 0,
  * LOCK_TIMEOUT, or an error from repairing the store. */
 #define pm_store_lock(store, briefly) PM_UNWIND_POINT((store)->client, pm_store_lock_within(store, briefly))

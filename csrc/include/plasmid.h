@@ -817,7 +817,23 @@ enum plasmid_event {
 /* Returns the events since the last call, as bits of enum plasmid_event. */
 PLASMID_API int32_t plasmid_events(plasmid_store *store);
 
-/* Lets the caller recheck only some of its waiters. Names and ids are hashed into 32 groups (see plasmid_group_of).
+/* Starts a poll of one of the event loop's waiters, or of a new one if `waiter` is 0, and returns its number. Whatever
+ * requests a wake-up until plasmid_waiter_end, such as plasmid_watch or plasmid_channel_receive, replaces what that waiter
+ * was waiting for. Polls may be nested. Returns 0 if there is no memory, or if the store is closed. */
+PLASMID_API int32_t plasmid_waiter_begin(plasmid_store *store, uint32_t waiter);
+
+/* Ends a waiter's poll, if it has one. With `is_done`, removes the waiter. Otherwise returns 1 if it must be polled after
+ * every wake-up, as for space and transfers, and 0 if plasmid_waiters_check reports it. */
+PLASMID_API int32_t plasmid_waiter_end(plasmid_store *store, uint32_t waiter, uint32_t is_done);
+
+/* Finds the waiters whose names, objects, channels, claims or events have changed, and returns the first, or 0. Get all others from
+ * plasmid_waiters_next before the next poll. Call it after plasmid_events. While a waiter waits for a channel or a claim,
+ * also call it ten times a second with `is_periodic`. It then adds a few hundred of those that may depend on a
+ * stopped process, in turns. Lock-free. */
+PLASMID_API int32_t plasmid_waiters_check(plasmid_store *store, uint32_t is_periodic);
+PLASMID_API int32_t plasmid_waiters_next(plasmid_store *store);
+
+/* An alternative to plasmid_waiters_check for a caller that waits only for names and objects. Names and ids are hashed into 32 groups (see plasmid_group_of).
  * Returns a bit mask of the groups that may have changed since the last call, with all bits set if that is unknown.
  * Call it after plasmid_events. */
 PLASMID_API int32_t plasmid_woken(plasmid_store *store);

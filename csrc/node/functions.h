@@ -107,8 +107,10 @@
 	ROW(plasmid_set_polled, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(u32, 1))) \
 	ROW(plasmid_wake_count, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_yield, 1, i32, ()) \
-	ROW(plasmid_woken, 1, i32, (ARGUMENT(ptr, 0))) \
-	ROW(plasmid_group_of, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1))) \
+	ROW(plasmid_waiter_begin, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(u32, 1))) \
+	ROW(plasmid_waiter_end, 3, i32, (ARGUMENT(ptr, 0), ARGUMENT(u32, 1), ARGUMENT(u32, 2))) \
+	ROW(plasmid_waiters_check, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(u32, 1))) \
+	ROW(plasmid_waiters_next, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_request_collection, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_queue, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_queue_served, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(u32, 1))) \

@@ -143,7 +143,7 @@ static void stop_waiting(pm_client *client) {
 	pm_mutex_unlock(&pm_registry_mutex);
 	if (!waits)
 		return;
-	pm_store(&record->loop_waiting, 1);
+	pm_store(&record->loop_waiting, pm_next_round(client));
 	pm_fence();
 	notify_stores(client, true);
 }
@@ -210,8 +210,10 @@ void pm_prefault(pm_client *client, uint64_t at, uint64_t bytes) {
  * check. */
 static uint64_t check_other_clients(pm_client *client) {
 	uint64_t due = pm_scan_when_due(client);
-	if (pm_scan_found_wakeups(client))
+	if (pm_scan_found_wakeups(client)) {
+		pm_store(&client->records[client->slot].woken_groups, UINT32_MAX);
 		notify_stores(client, true);
+	}
 	if (pm_restart_overdue(client) && pm_lock_within(client, LOCK_WAIT_NS) == 0) {
 		if (pm_restart_overdue(client))
 			pm_restart_end(client);
@@ -296,8 +298,10 @@ void pm_notify_arm(plasmid_store *store) {
 	 * the notifier thread. A second event loop clears the published socket before it starts waiting. */
 	uint64_t wake_socket = pm_load(&store->wake_socket_name) != 0 ? pm_load(&client->stores.only_socket) : 0;
 	pm_store(&store->armed, 1);
-	if (pm_load_relaxed(&record->wake_socket) != wake_socket)
+	if (pm_load_relaxed(&record->wake_socket) != wake_socket) {
 		pm_store(&record->wake_socket, wake_socket);
+		pm_wait_renew(client); /* a datagram to the former socket may never be read */
+	}
 	pm_fence();
 	/* If another thread has just opened the store, this is no longer the only event loop, so unpublish the socket. A
 	 * wake-up meant for that thread may already have gone to this socket, so wake all of this process's waiters. */
@@ -307,7 +311,7 @@ void pm_notify_arm(plasmid_store *store) {
 	}
 	if (pm_load(&record->loop_waiting) != 0)
 		return;
-	pm_store(&record->loop_waiting, 1);
+	pm_store(&record->loop_waiting, pm_next_round(client));
 	pm_notifier_wake(client);
 }
 

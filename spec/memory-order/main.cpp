@@ -52,4 +52,5 @@ int main(int count, char **) {
 	check<removed_pages>("removed_pages");
 	check<waiting_loop>("waiting_loop");
 	check<loop_events>("loop_events");
+	check<wake_round>("wake_round");
 }

@@ -58,4 +58,31 @@ struct loop_events : rl::test_suite<loop_events, 2> {
 	void after() { RL_ASSERT(taken || sent); }
 };
 
+/* An event loop handles its datagram, while a waker notes a key and finds that the round has one already. */
+struct wake_round : rl::test_suite<wake_round, 2> {
+	static const int barriers = 2;
+	word<int> keys, round;
+	bool taken, sent;
+
+	void before() {
+		store(keys, 0);
+		store(round, 3);
+		taken = sent = false;
+	}
+	void thread(unsigned index) {
+		if (index == 0) {
+			exchange(round, 4);
+			if (missing != 1)
+				fence();
+			taken = load(keys) != 0;
+			return;
+		}
+		set_bits(keys, 1);
+		if (missing != 2)
+			fence();
+		sent = load(round) % 2 == 0;
+	}
+	void after() { RL_ASSERT(taken || sent); }
+};
+
 #endif

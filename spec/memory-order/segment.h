@@ -197,8 +197,9 @@ struct wait_bucket : rl::test_suite<wait_bucket, 3> {
 		store(sealed, 1);
 		if (missing != 3)
 			fence();
-		if (load_relaxed(bucket) == 0 || exchange(bucket, 0) == 0)
+		if (load(bucket) == 0)
 			return;
+		exchange(bucket, 0);
 		add(wake, 1);
 		if (missing != 4)
 			fence();

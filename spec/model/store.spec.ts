@@ -6,6 +6,7 @@ import { temporaryFolder } from "../support/program.ts";
 const model = join(import.meta.dir, "store.pml");
 const lanesModel = join(import.meta.dir, "lanes.pml");
 const linkModel = join(import.meta.dir, "link.pml");
+const watchesModel = join(import.meta.dir, "watches.pml");
 const spin = Bun.which("spin");
 if (spin === null) console.error("spin is missing, so the model is not checked: apt-get install spin");
 
@@ -18,6 +19,7 @@ async function mutantsOf(path: string) {
 const mutants = await mutantsOf(model);
 const laneMutants = await mutantsOf(lanesModel);
 const linkMutants = await mutantsOf(linkModel);
+const watchMutants = await mutantsOf(watchesModel);
 
 /** The mutants that only a variant of the model can find. */
 const VARIANTS: Record<string, string> = {
@@ -130,3 +132,21 @@ describe.skipIf(spin === null)(
     }
   },
 );
+
+describe.skipIf(spin === null)("an event loop with several watches, and wakers that may be killed at any step", () => {
+  test("miss no change", async () => {
+    const { errors, states } = await check("0", "-O1", "", watchesModel);
+    expect(errors).toBe(0);
+    expect(states).toBeGreaterThan(1e4);
+  }, 300_000);
+
+  test("the model has 6 mutants", () => expect(watchMutants.length).toBe(6));
+
+  for (const { name, number, planted } of watchMutants) {
+    test(`the model fails if ${planted} (${name})`, async () => {
+      const { errors, said } = await check(number, "-O0", "", watchesModel);
+      expect(errors).toBe(1);
+      expect(said).toMatch(/^assertion violated/);
+    }, 300_000);
+  }
+});

@@ -3,6 +3,8 @@
 
 #include "api/cluster/server.h"
 #include "api/store.h"
+#include "base/racy.h"
+#include "api/wait/watches.h"
 #include "object/holders/holder_bits.h"
 #include "object/lifecycle/lifecycle.h"
 #include "object/table/lookup.h"
@@ -12,7 +14,6 @@
 #include "object/space/space.h"
 #include "object/holders/token.h"
 #include "platform/time/clock.h"
-#include "process/notifier.h"
 #include "segment/layout/entry.h"
 #include "segment/wait/restart.h"
 #include "segment/wait/waiters.h"
@@ -176,6 +177,14 @@ static bool is_local_promise(const pm_client *client, const pm_entry_copy *objec
 	       pm_load_relaxed(&promise->failure) == 0 && pm_entry_copy_valid(client, object);
 }
 
+PM_RACY bool pm_promise_needs_waiter(const pm_client *client, uint32_t slot) {
+	const pm_promise *promise = &client->promises[slot];
+	if (promise->failure != 0)
+		return true;
+	return promise->node != 0 && pm_state_of(pm_entry_at(client, slot)) == PLASMID_PROMISED &&
+	       (promise->priority < 2 || promise->server != client->super->servers || pm_restart_overdue(client));
+}
+
 int32_t pm_promise_await(pm_client *client, const pm_entry_copy *object, const uint32_t id[4], uint64_t timeout_ns) {
 	if (is_local_promise(client, object))
 		return 1;
@@ -215,7 +224,7 @@ PLASMID_API int32_t plasmid_watch_requests(plasmid_store *store) {
 	int32_t r = pm_usable(store);
 	if (r != 0)
 		return r;
-	pm_notify_arm(store);
+	pm_watch_anything(store);
 	pm_wait_register_requests(client);
 	const pm_promise_ends *lists = client->super->promise_lists;
 	return pm_load_relaxed(&lists[PM_PROMISE_AWAITED - 1].first) == 0 &&

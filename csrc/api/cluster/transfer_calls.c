@@ -2,10 +2,10 @@
 #include <stddef.h>
 
 #include "api/store.h"
+#include "api/wait/watches.h"
 #include "base/checksum.h"
 #include "net/receiver.h"
 #include "net/sender.h"
-#include "process/notifier.h"
 #include "segment/wait/waiters.h"
 
 /* Wakes this process's event loops if `wake` is set. Returns false if the store's file was truncated, in which case the
@@ -38,7 +38,7 @@ PLASMID_API int32_t plasmid_receive_begin(plasmid_store *store, const plasmid_re
 		return r;
 	if (store->receives.notify == NULL)
 		store->receives.notify = notify_of_receive;
-	pm_notify_arm(store);
+	pm_watch_anything(store);
 	return pm_receiver_order(&store->receives, order);
 }
 
@@ -46,7 +46,7 @@ PLASMID_API int32_t plasmid_receive_poll(plasmid_store *store, uint32_t order, p
 	int32_t r = pm_usable(store);
 	if (r != 0)
 		return r;
-	pm_notify_arm(store);
+	pm_watch_anything(store);
 	return poll_result(store, pm_receiver_poll(&store->receives, order, state));
 }
 
@@ -62,7 +62,7 @@ PLASMID_API int32_t plasmid_send_begin(plasmid_store *store, const plasmid_send 
 		return r;
 	if (store->sends.notify == NULL)
 		store->sends.notify = notify_of_send;
-	pm_notify_arm(store);
+	pm_watch_anything(store);
 	return pm_sender_order(&store->sends, order);
 }
 
@@ -70,7 +70,7 @@ PLASMID_API int32_t plasmid_send_poll(plasmid_store *store, uint32_t order, uint
 	int32_t r = pm_usable(store);
 	if (r != 0)
 		return r;
-	pm_notify_arm(store);
+	pm_watch_anything(store);
 	return poll_result(store, pm_sender_poll(&store->sends, order, sent));
 }
 

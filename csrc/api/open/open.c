@@ -43,6 +43,7 @@
 #include "object/space/space_queue.h"
 #include "api/cluster/server.h"
 #include "api/store.h"
+#include "api/wait/watches.h"
 #include "process/sweep.h"
 #include "object/holders/token.h"
 #include "api/open/adopt.h"
@@ -356,7 +357,8 @@ static int32_t new_store(pm_client *client, plasmid_store **out) {
 	pm_notify_sockets_changed(client);
 	pm_store_relaxed(&client->stores.count, client->stores.count + 1); /* atomic: event loops read it without the mutex */
 	pm_store(&client->closing, 0);
-	pm_store(&client->records[client->slot].held_check, 0);
+	if (client->stores.count == 1)
+		pm_store(&client->records[client->slot].held_check, 0); /* this also clears `crowded_groups` */
 	pm_store(&client->records[client->slot].state, PM_CLIENT_ACTIVE);
 	pm_thread_set(thread_key, store);
 	*out = store;
@@ -505,6 +507,7 @@ static int32_t close_store(plasmid_store *store, bool by_notifier) {
 	pm_notify_sockets_changed(client);
 	if (!store->kept)
 		recycle_exchange(store->exchange);
+	pm_watches_free(store);
 	client->held.closed_inline_handles += store->inline_handles;
 	free(store->rows);
 	free(store->reference_rows);

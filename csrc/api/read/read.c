@@ -217,20 +217,24 @@ PLASMID_API int32_t plasmid_states(plasmid_store *store, const plasmid_ref *refs
 	return ready;
 }
 
-PLASMID_API int32_t plasmid_find(plasmid_store *store, uint32_t name_bytes) {
-	pm_entry_copy object;
+int32_t pm_find_name(plasmid_store *store, uint32_t name_bytes, pm_entry_copy *object) {
 	int32_t r = pm_usable(store);
 	if (r == 0 && name_bytes > PLASMID_NAME_BYTES)
 		r = pm_fail(PLASMID_E_BAD_NAME, "a name can be at most %u bytes long", PLASMID_NAME_BYTES);
 	if (r != 0)
 		return r;
 	do {
-		r = pm_lookup_name(store->client, store->exchange->name, name_bytes, &object);
+		r = pm_lookup_name(store->client, store->exchange->name, name_bytes, object);
 		if (r != 0 && r != PLASMID_E_SPILLED)
 			return r;
-		pm_ref_of(store->client, object.slot, &store->exchange->ref);
-	} while (!pm_entry_copy_valid(store->client, &object));
+		pm_ref_of(store->client, object->slot, &store->exchange->ref);
+	} while (!pm_entry_copy_valid(store->client, object));
 	return 0;
+}
+
+PLASMID_API int32_t plasmid_find(plasmid_store *store, uint32_t name_bytes) {
+	pm_entry_copy object;
+	return pm_find_name(store, name_bytes, &object);
 }
 
 /* Checks under the lock whether the object still has its name, which a batch may be replacing. If the batch's writer

@@ -1,12 +1,12 @@
 /* spill_calls.c - the public functions for spilling, restores and compaction. */
 #include "base/error.h"
 #include "platform/time/clock.h"
-#include "process/notifier.h"
 #include "spill/read/restore.h"
 #include "spill/write/evict_to_disk.h"
 #include "spill/io_thread.h"
 #include "spill/files/compaction.h"
 #include "api/store.h"
+#include "api/wait/watches.h"
 #include "segment/settings/settings.h"
 
 PLASMID_API int32_t plasmid_spill(plasmid_store *store, uint64_t bytes) {
@@ -49,7 +49,7 @@ PLASMID_API int32_t plasmid_restore_begin(plasmid_store *store, uint32_t slot, u
 	int32_t r = may_restore(store);
 	if (r != 0)
 		return r;
-	pm_notify_arm(store);
+	pm_watch_anything(store);
 	return pm_io_thread_order(store->client, store->index, slot, id);
 }
 
@@ -57,7 +57,7 @@ PLASMID_API int32_t plasmid_restore_poll(plasmid_store *store, uint32_t order) {
 	int32_t r = may_restore(store);
 	if (r != 0)
 		return r;
-	pm_notify_arm(store);
+	pm_watch_anything(store);
 	return pm_io_thread_poll(store->client, store->index, order);
 }
 

@@ -3,21 +3,25 @@
 
 #include "api/store.h"
 #include "api/structures/structure.h"
+#include "api/wait/watches.h"
 #include "base/error.h"
 #include "object/structures/channel.h"
 #include "object/structures/channel_list.h"
 #include "object/structures/channel_prefetch.h"
 #include "object/lifecycle/create.h"
 #include "object/table/lookup.h"
-#include "object/structures/session.h"
 #include "object/space/space.h"
 
-/* Arranges for this thread to be woken when it can send or receive. */
-static void await_change(plasmid_store *store, const pm_channel *channel) {
-	pm_listen(store, pm_session_key(store->client, store->session));
+/* Arranges for this thread to be woken when it can send or receive. A sender has row 0 if the table was full. */
+static void await_change(plasmid_store *store, const pm_channel *channel, uint32_t row, bool sends) {
+	pm_watch_party(store, channel, row == 0 ? NULL : pm_party_at(channel, row, sends));
 	/* Also poll for dead processes: cleaning up after a dead sender or receiver may unblock this thread. */
 	if (channel->header->used != 0)
 		pm_watch_owners(store->client);
+}
+
+static bool is_waiting(const plasmid_store *store, uint32_t sender) {
+	return sender != 0 || store->watches.current != 0;
 }
 
 /* Rounds a duration up to whole milliseconds. Treats a negative one or NaN as 0. */
@@ -174,8 +178,8 @@ PLASMID_API int32_t plasmid_channel_send_after(plasmid_store *store, uint32_t st
 		}
 	}
 	pm_channel channel;
-	if (locked && r == FULL && sender != 0 && pm_channel_of(store, structure, &channel) == 0)
-		await_change(store, &channel);
+	if (locked && r == FULL && is_waiting(store, sender) && pm_channel_of(store, structure, &channel) == 0)
+		await_change(store, &channel, sender, true);
 	if (locked)
 		pm_exit_call(store);
 	return sent > 0 || r == YES ? (int32_t)sent : r;
@@ -200,8 +204,8 @@ PLASMID_API int32_t plasmid_channel_send_object_after(plasmid_store *store, uint
 		r = may_send(store, structure, sender, whole_ms(delay_ms), &channel, &count);
 	if (r == YES)
 		pm_channel_send(&channel, sender, message, PM_WHOLE_OBJECT, whole_ms(delay_ms));
-	else if (r == FULL && sender != 0)
-		await_change(store, &channel);
+	else if (r == FULL && is_waiting(store, sender))
+		await_change(store, &channel, sender, true);
 	pm_exit_call(store);
 	return r;
 }
@@ -218,7 +222,7 @@ PLASMID_API int32_t plasmid_channel_receive(plasmid_store *store, uint32_t struc
 	if (r == 0)
 		r = pm_channel_receive(store, &channel, receiver, limit, waits != 0, store->exchange->data);
 	if (r == 0 && waits != 0)
-		await_change(store, &channel);
+		await_change(store, &channel, receiver, false);
 	pm_exit_call(store);
 	return r;
 }

@@ -57,6 +57,7 @@ static void move_to(pm_channel *channel, uint32_t slot) {
 	pm_name_lookup lookup;
 	recall_batches(channel);
 	memset(memory, 0, entry->bytes);
+	pm_channel_wake_all(channel); /* its waiters watch their rows of the old object */
 	memcpy(memory, channel->memory, PLASMID_CHANNEL_BYTES((uint64_t)channel->capacity));
 	memory->header.shared.changing = 1; /* its first use links the new rows */
 	/* Chosen as part of the move, so that a channel never moves twice. */

@@ -3,6 +3,7 @@
 
 #include "api/store.h"
 #include "api/structures/structure.h"
+#include "api/wait/watches.h"
 #include "base/error.h"
 #include "base/failpoint.h"
 #include "object/structures/claims.h"
@@ -13,7 +14,6 @@
 #include "object/table/lookup.h"
 #include "object/table/name_index.h"
 #include "object/table/object_table.h"
-#include "object/structures/session.h"
 #include "object/structures/structure.h"
 #include "object/structures/structure_formats.h"
 #include "object/holders/large_objects.h"
@@ -22,11 +22,6 @@
 #include "process/notifier.h"
 #include "segment/views/view_mapping.h"
 #include "segment/wait/waiters.h"
-
-void pm_listen(plasmid_store *store, uint32_t key) {
-	pm_notify_arm(store);
-	pm_wait_register(store->client, key);
-}
 
 void pm_watch_owners(pm_client *client) {
 	uint64_t now = pm_monotonic_ns(), last = pm_load_relaxed(&client->claimed_ns);
@@ -175,9 +170,11 @@ PLASMID_API int32_t plasmid_notify(plasmid_store *store, uint32_t key) {
 
 PLASMID_API int32_t plasmid_listen(plasmid_store *store, uint32_t key) {
 	int32_t r = pm_usable(store);
-	if (r == 0)
-		pm_listen(store, key);
-	return r;
+	if (r != 0)
+		return r;
+	pm_watch_anything(store);
+	pm_wait_register(store->client, key);
+	return 0;
 }
 
 /* ---- claims ---------------------------------------------------------------------------------------- */
@@ -214,8 +211,8 @@ PLASMID_API int32_t plasmid_claim(plasmid_store *store, uint32_t structure, uint
 		r = pm_claim_take(store, &table, &request, &claimed);
 	/* Register as a waiter before unlocking. A thread that releases permits needs the lock too, so its wake-up cannot be
 	 * missed. */
-	if (r == 0 && request.waits) {
-		pm_listen(store, pm_session_key(store->client, store->session));
+	if ((r == 0 || r == PLASMID_E_TABLE_FULL) && request.waits) {
+		pm_watch_claim(store, &table, request.key, r == 0 ? &table.rows[claimed.row - 1] : NULL);
 		pm_watch_owners(store->client);
 	}
 	pm_exit_call(store);

@@ -4,10 +4,6 @@
 
 #include "segment/client/client.h"
 
-/* Arranges for the store's event loop to be woken once, by the next notification with this key. The caller should then
- * check the structure again. */
-void pm_listen(plasmid_store *store, uint32_t key);
-
 /* Makes the notifier thread poll frequently for dead processes for the next PM_CLAIM_RECENT_NS. */
 void pm_watch_owners(pm_client *client);
 

@@ -11,7 +11,6 @@
 #include "base/error.h"
 #include "object/lifecycle/event_log.h"
 #include "object/lifecycle/lifecycle.h"
-#include "process/notifier.h"
 #include "object/table/name_index.h"
 #include "segment/lock/lock.h"
 #include "platform/time/clock.h"
@@ -20,6 +19,7 @@
 #include "recovery/reap.h"
 #include "object/table/object_table.h"
 #include "api/store.h"
+#include "api/wait/watches.h"
 #include "object/holders/token.h"
 #include "segment/wait/waiters.h"
 
@@ -278,10 +278,8 @@ PLASMID_API int32_t plasmid_next_events(plasmid_store *store, uint32_t subscript
 			more = at->walk != 0 || at->cell < client->super->event_head;
 		}
 		/* Register as a waiter before unlocking, so that the process that logs the next event wakes this thread. */
-		if (at != NULL && !more && list.count == 0) {
-			pm_notify_arm(store);
-			pm_wait_register_events(client);
-		}
+		if (at != NULL && !more && list.count == 0)
+			pm_watch_events(store);
 		pm_exit_call(store);
 		if (at == NULL || limit == 0)
 			return PLASMID_E_INVALID;

@@ -26,6 +26,7 @@
 #include "spill/io_thread.h"
 #include "api/cluster/promise.h"
 #include "api/store.h"
+#include "api/wait/watches.h"
 #include "segment/wait/waiters.h"
 
 #define MIN_PAUSE_MS 20u /* minimum interval between garbage collection requests */
@@ -71,7 +72,8 @@ static int32_t find_target(pm_client *client, const target *what, uint64_t timeo
 
 /* Checks whether the wait is over. Returns 0 if the object is ready or gone for good, and 1 if the caller should keep
  * waiting. Errors: LOCK_TIMEOUT, or the reason why a promised object cannot arrive. */
-static int32_t check_target(pm_client *client, const target *what, uint64_t timeout_ns) {
+static int32_t check_target(plasmid_store *store, const target *what, uint64_t timeout_ns) {
+	pm_client *client = store->client;
 	pm_entry_copy object;
 	/* A registration that outlasts its wait would make the object's next change wake this process for nothing. */
 	int32_t r = find_target(client, what, timeout_ns, &object);
@@ -79,9 +81,14 @@ static int32_t check_target(pm_client *client, const target *what, uint64_t time
 		return r;
 	pm_wait_register(client, what->hash); /* before the lookup that counts, so that no change is missed */
 	r = find_target(client, what, timeout_ns, &object);
-	if (r != 1 || what->name != NULL || pm_word_state(object.word) != PLASMID_PROMISED)
-		return r;
-	return pm_promise_await(client, &object, what->id, timeout_ns);
+	if (r == 1 && what->name != NULL) {
+		pm_watch_unbound_name(store, what->hash);
+	} else if (r == 1) {
+		pm_watch_unsealed(store, what->hash, &object);
+		if (pm_word_state(object.word) == PLASMID_PROMISED)
+			return pm_promise_await(client, &object, what->id, timeout_ns);
+	}
+	return r;
 }
 
 static bool is_open(const plasmid_store *store) {
@@ -115,7 +122,7 @@ PLASMID_API int32_t plasmid_unwatch(plasmid_store *store) {
 static int32_t watch(plasmid_store *store, const target *what) {
 	pm_awaited_wait_begin(store);
 	pm_notify_arm(store);
-	return check_target(store->client, what, PM_NO_TIME_LIMIT);
+	return check_target(store, what, PM_NO_TIME_LIMIT);
 }
 
 /* Spins until *wake differs from `seen`, and returns true if it did. This avoids a sleep, from which waking takes 20 to
@@ -158,7 +165,7 @@ static int32_t block_counted(plasmid_store *store, const target *what, uint32_t 
 		if (r != 0)
 			return r;
 		uint64_t now = pm_monotonic_ns(), bound = deadline > now ? deadline - now : 0;
-		r = check_target(client, what, bound);
+		r = check_target(store, what, bound);
 		now = pm_monotonic_ns();
 		if (r == 0 || (r != 1 && now < deadline))
 			return r;
@@ -214,7 +221,7 @@ PLASMID_API int32_t plasmid_watch_many(plasmid_store *store, const plasmid_ref *
 	for (uint32_t i = 0; i < count; i++) {
 		const uint32_t *id = refs[i].id;
 		target what = by_ref(refs[i].slot, id[0], id[1], id[2], id[3]);
-		codes[i] = check_target(store->client, &what, PM_NO_TIME_LIMIT);
+		codes[i] = check_target(store, &what, PM_NO_TIME_LIMIT);
 		ready += codes[i] != 1;
 	}
 	return ready;
@@ -242,9 +249,17 @@ PLASMID_API int32_t plasmid_watch_rebound(plasmid_store *store, uint32_t name_by
 	pm_awaited_wait_begin(store);
 	pm_notify_arm(store);
 	pm_wait_register(store->client, what.hash); /* before the lookup, so that no change is missed */
-	r = plasmid_find(store, name_bytes);
-	if (r != 0)
-		return r == PLASMID_E_NOT_FOUND ? 2 : r;
+	pm_entry_copy object;
+	r = pm_find_name(store, name_bytes, &object);
+	if (r == PLASMID_E_NOT_FOUND) {
+		pm_watch_unbound_name(store, what.hash);
+		return 2;
+	}
+	if (r != 0) {
+		pm_watch_anything(store);
+		return r;
+	}
+	pm_watch_bound_name(store, what.hash, &object);
 	return pm_id_equal(store->exchange->ref.id, id);
 }
 
@@ -336,8 +351,10 @@ PLASMID_API int32_t plasmid_wake_fd_close(int32_t fd) {
 }
 
 PLASMID_API int32_t plasmid_events(plasmid_store *store) {
-	if (is_open(store))
+	if (is_open(store)) {
 		pm_awaited_lookup_begin(store);
+		pm_wait_renew(store->client);
+	}
 	/* Clear `wake_sent` before taking the events, so that any later event sends another datagram. */
 	pm_store(&store->wake_sent, 0);
 	pm_fence();
@@ -365,16 +382,14 @@ PLASMID_API int32_t plasmid_yield(void) {
 }
 
 PLASMID_API int32_t plasmid_woken(plasmid_store *store) {
-	pm_client *client = store->client;
-	/* Return all bits (-1) unless this is the process's only store on the segment. The mask is kept per process, so one
-	 * store would clear the bits that another needs. */
-	if (!is_open(store) || pm_load_relaxed(&client->stores.count) != 1)
+	if (!is_open(store))
 		return -1;
 	/* Keep wake-ups enabled for the waiters outside the returned groups. The caller does not recheck those, so they would
 	 * not enable wake-ups again themselves. */
 	if (pm_load(&store->waits) != 0)
 		pm_notify_arm(store);
-	uint32_t groups = pm_exchange(&client->records[client->slot].woken_groups, 0);
+	const pm_woken woken = pm_take_woken(store);
+	const uint32_t groups = woken.groups | (uint32_t)woken.keys;
 	return groups == 0 ? -1 : (int32_t)groups;
 }
 
@@ -550,7 +565,7 @@ PLASMID_API int32_t plasmid_watch_space(plasmid_store *store) {
 	int32_t r = pm_usable(store);
 	if (r != 0)
 		return r;
-	pm_notify_arm(store);
+	pm_watch_anything(store);
 	pm_wait_register_space(store->client);
 	return 0;
 }

@@ -282,6 +282,7 @@ int32_t pm_channel_receive(const plasmid_store *store, pm_channel *channel, uint
 	pm_channel_begin(channel);
 	const bool was_waiting = party->ticket != 0;
 	pm_channel_stop_waiting(channel, party);
+	party->woken_ms = 0;
 	/* Check periodically, so that a dead receiver's messages are redelivered even while there is a backlog. */
 	if (now_ms - channel->header->checked_ms >= CHECK_MS) {
 		channel->header->checked_ms = now_ms;

@@ -6,7 +6,6 @@
 #include "object/structures/session.h"
 #include "platform/cpu/atomic.h"
 #include "platform/time/clock.h"
-#include "segment/wait/waiters.h"
 
 /* In channels of at least this capacity, senders are woken only once the channel is mostly empty, because wake-ups are
  * slow. */
@@ -20,9 +19,9 @@ static bool is_own(const plasmid_store *store, const pm_channel_party *party) {
 	return party->session != 0 && party->session == store->session_word && party->slot == store->session;
 }
 
-static void wake(pm_client *client, pm_channel_party *party, uint32_t now_ms) {
-	party->woken_ms = now_ms | 1;
-	pm_notify(client, pm_session_key(client, party->slot));
+static void wake(const pm_channel *channel, pm_channel_party *party, uint32_t now_ms) {
+	pm_store(&party->woken_ms, now_ms | 1);
+	pm_session_wake(channel->client, party->slot, party->session, channel->slot);
 }
 
 pm_channel_party *pm_party_at(const pm_channel *channel, uint32_t index, bool sends) {
@@ -52,7 +51,7 @@ void pm_channel_wake_receivers(pm_channel *channel, uint32_t count) {
 		PM_VERIFY(first != NULL);
 		pm_channel_stop_waiting(channel, first);
 		if (pm_party_exists(channel->client, first))
-			wake(channel->client, first, now_ms);
+			wake(channel, first, now_ms);
 		else
 			count++;
 	}
@@ -63,7 +62,7 @@ void pm_channel_wake_after_return(pm_channel *channel) {
 	for (; blocked != 0; blocked &= blocked - 1) {
 		pm_channel_party *party = &channel->memory->receivers[__builtin_ctzll(blocked)].party;
 		if (pm_party_exists(channel->client, party))
-			wake(channel->client, party, (uint32_t)pm_monotonic_ms());
+			wake(channel, party, (uint32_t)pm_monotonic_ms());
 	}
 	bool ends = channel->header->shared.ended != 0 && channel->header->shared.ready == 0;
 	pm_channel_wake_receivers(channel, ends ? PLASMID_CHANNEL_PARTIES : channel->header->shared.ready);
@@ -89,7 +88,7 @@ void pm_channel_wake_senders(pm_channel *channel) {
 			return;
 		after = next->ticket;
 		if (next->woken_ms == 0 && pm_party_exists(channel->client, next))
-			wake(channel->client, next, now_ms);
+			wake(channel, next, now_ms);
 	}
 }
 
@@ -221,6 +220,6 @@ void pm_channel_wake_all(pm_channel *channel) {
 	uint32_t now_ms = (uint32_t)pm_monotonic_ms();
 	for (uint32_t i = 0; i < PLASMID_CHANNEL_PARTIES; i++)
 		if (pm_party_exists(channel->client, &channel->memory->senders[i]))
-			wake(channel->client, &channel->memory->senders[i], now_ms);
+			wake(channel, &channel->memory->senders[i], now_ms);
 	pm_channel_finish(channel);
 }

@@ -38,10 +38,10 @@ enum pm_message_state {
 
 /* A thread that receives, or waits to send. */
 typedef struct pm_channel_party {
-	uint64_t session; /* identifies the thread (object/structures/session.h); written last; 0: the row is free */
-	uint64_t ticket;  /* position in the waiting line; 0 for a receiver that is not waiting */
-	uint32_t slot;    /* slot of the session's draft */
-	uint32_t woken_ms;
+	uint64_t session;  /* identifies the thread (object/structures/session.h); written last; 0: the row is free */
+	uint64_t ticket;   /* position in the waiting line; 0 for a receiver that is not waiting */
+	uint32_t slot;     /* slot of the session's draft */
+	uint32_t woken_ms; /* time of a wake-up that it has not responded to; 0: none */
 } pm_channel_party;
 
 typedef struct pm_channel_receiver {

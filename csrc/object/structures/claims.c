@@ -5,7 +5,6 @@
 #include "object/structures/session.h"
 #include "platform/cpu/atomic.h"
 #include "platform/time/clock.h"
-#include "segment/wait/waiters.h"
 
 #define WAKE_MS 100u /* a woken waiter is skipped if it does not retry within this time */
 #define TURN_NS (PLASMID_CLAIM_TURN_MS * 1000000ull)
@@ -46,9 +45,9 @@ static bool is_late(const pm_claim_record *claim, uint32_t now_ms) {
 	return claim->woken_ms != 0 && (now_ms | 1) - claim->woken_ms >= WAKE_MS;
 }
 
-static void wake(pm_client *client, pm_claim_record *claim, uint32_t now_ms) {
-	claim->woken_ms = now_ms | 1;
-	pm_notify(client, pm_session_key(client, claim->slot));
+static void wake(pm_client *client, const pm_claim_table *table, pm_claim_record *claim, uint32_t now_ms) {
+	pm_store(&claim->woken_ms, now_ms | 1);
+	pm_session_wake(client, claim->slot, claim->session, pm_claim_topic(table, claim->key));
 }
 
 /* Summary of the claims on one key, excluding the caller's own waiting claim. */
@@ -151,7 +150,7 @@ int32_t pm_claim_take(plasmid_store *store, const pm_claim_table *table, const p
 	/* Permits are free but an earlier waiter comes first. Wake that waiter, because the last owner may have died without
 	 * doing so. This also starts its WAKE_MS timeout, in case it is stopped. */
 	if (!owns && fits(&found, request) && found.first->woken_ms == 0)
-		wake(client, found.first, now_ms);
+		wake(client, table, found.first, now_ms);
 	if (!owns && !request->waits)
 		return 0;
 	if (owns && is_next)
@@ -180,7 +179,7 @@ int32_t pm_claim_take(plasmid_store *store, const pm_claim_table *table, const p
 	}
 	/* Wake the next waiter if permits remain. */
 	if (owns && found.first != NULL && found.first->woken_ms == 0 && found.taken + request->permits < request->limit)
-		wake(client, found.first, now_ms);
+		wake(client, table, found.first, now_ms);
 	return owns;
 }
 
@@ -217,12 +216,12 @@ int32_t pm_claim_release(plasmid_store *store, const pm_claim_table *table, uint
 	if (!wake_all) {
 		others found = find_others(store, table, claim->key, NULL, now_ms, false);
 		if (found.first != NULL && found.first->woken_ms == 0)
-			wake(client, found.first, now_ms);
+			wake(client, table, found.first, now_ms);
 		return 1;
 	}
 	for (uint32_t i = from; i < from + PLASMID_CLAIM_GROUP && table->rows[i].ticket != 0; i++)
 		if (waits_for(client, &table->rows[i], claim->key))
-			wake(client, &table->rows[i], now_ms);
+			wake(client, table, &table->rows[i], now_ms);
 	return 1;
 }
 

@@ -50,6 +50,11 @@ typedef struct pm_claim_table {
 	uint32_t slot; /* slot of the structure */
 } pm_claim_table;
 
+/* Returns what stands for a key in a wake-up; see pm_notify_topic. */
+static inline uint32_t pm_claim_topic(const pm_claim_table *table, uint64_t key) {
+	return table->slot + (uint32_t)key;
+}
+
 /* Returns the rows of the structure in `slot`; the count is 0 if it is too small. All functions here require the
  * lock. */
 pm_claim_table pm_claim_table_of(const pm_client *client, uint32_t slot);

@@ -7,6 +7,7 @@
 
 #include "segment/client/client.h"
 #include "segment/lock/lock.h"
+#include "segment/wait/waiters.h"
 
 /* Returns true if the session exists. A dead client keeps its session until it is reaped. */
 static inline bool pm_session_exists(const pm_client *client, uint32_t slot, uint64_t word) {
@@ -20,9 +21,14 @@ static inline bool pm_session_dead(const pm_client *client, uint32_t slot, uint6
 	                                   !pm_client_alive(client, creator, pm_entry_at(client, slot)->creator_epoch));
 }
 
-/* Returns the hash to pass to pm_notify in order to wake the session's thread. */
+/* Returns the hash for which the session's thread registers while it waits for a structure. */
 static inline uint32_t pm_session_key(const pm_client *client, uint32_t slot) {
 	return pm_entry_at(client, slot)->id[0];
+}
+
+/* Wakes the thread of an existing session, for the structure or key that `topic` stands for. Requires the lock. */
+static inline void pm_session_wake(pm_client *client, uint32_t slot, uint64_t word, uint32_t topic) {
+	pm_notify_topic(client, pm_word_creator(word) - 1, pm_session_key(client, slot), topic);
 }
 
 #endif

@@ -8,6 +8,7 @@
 #include "platform/cpu/prefetch.h"
 #include "base/mix.h"
 #include "base/racy.h"
+#include "segment/wait/waiters.h"
 
 #define CHAIN_LOCKED 0x80000000u /* flag in the head of a chain; slots have at most 31 bits */
 #define CHAIN_CHECKS 64
@@ -83,6 +84,7 @@ static void split_names(pm_client *client) {
 	pm_superblock *super = client->super;
 	uint32_t fresh = buckets(client), steps = 0;
 	uint32_t *from = &client->names[split_source(fresh)];
+	pm_fence_release(); /* see may_have_split */
 	pm_store_relaxed(&client->names[fresh], 0);
 	while (*from != 0) {
 		PM_VERIFY(steps++ < super->names);
@@ -101,6 +103,8 @@ static void split_names(pm_client *client) {
 
 void pm_index_shrink(pm_client *client, uint32_t count) {
 	pm_superblock *super = client->super;
+	if (buckets(client) > count)
+		pm_notify_all(client); /* see pm_index_lacks */
 	for (uint32_t last = buckets(client) - 1; last >= count; last--) {
 		const uint32_t first = client->names[last];
 		if (first != 0) {
@@ -234,6 +238,47 @@ uint32_t pm_index_find_name_optimistic(const pm_client *client, const uint8_t *n
 
 uint32_t pm_index_guess_name(const pm_client *client, uint32_t bytes, uint32_t hash) {
 	return find_name(client, NULL, NULL, bytes, hash, MAX_STEPS);
+}
+
+/* Follows a chain, and returns a digest of its entries' slots and words. Returns 0 if one may have the name. */
+static inline uint64_t digest_without(const pm_client *client, const uint32_t *head, uint32_t hash) {
+	uint64_t digest = 1;
+	for (uint32_t slot = pm_load(head) & ~CHAIN_LOCKED, steps = 0; slot != 0; steps++) {
+		if (slot > client->plan.max_objects || steps == MAX_STEPS)
+			return 0;
+		const pm_entry *entry = pm_entry_at(client, slot);
+		const uint32_t next = pm_load(&entry->name_next);
+		const bool is_equal = pm_load(&entry->name_hash) == hash;
+		const uint64_t word = pm_load(&entry->word);
+		if (is_equal && (!pm_word_reserves_name(word) || pm_word_batched(word)))
+			return 0;
+		digest = pm_mix(digest ^ word, slot ^ 0xa0761d6478bd642full) | 2;
+		slot = next;
+	}
+	return digest;
+}
+
+/* Returns true if `bucket` may have been split since the index had `before` buckets, or is being split. A split starts
+ * when there are more names than buckets, and counts its new bucket last. */
+PM_RACY static bool may_have_split(const pm_superblock *super, uint32_t bucket, uint32_t before) {
+	const uint32_t size = mask_of(before) + 1, after = pm_load(&super->name_buckets);
+	const uint32_t fresh = bucket < size / 2 && bucket + size / 2 >= before ? bucket + size / 2 : bucket + size;
+	if (fresh != after)
+		return fresh < after;
+	return pm_load(&super->names) > after || pm_load(&super->name_buckets) != after;
+}
+
+/* Names keep their order within a chain, and a removed entry keeps its link. So a search can only miss a name if an entry
+ * on its way is reused meanwhile, which changes that entry's word between two passes, or if the chain is split. */
+bool pm_index_lacks(const pm_client *client, uint32_t hash) {
+	const uint32_t heads = pm_load(&client->super->name_buckets);
+	if (heads == 0 || heads > client->plan.max_objects)
+		return false;
+	const uint32_t bucket = bucket_of(hash, heads), *head = &client->names[bucket];
+	const uint64_t digest = digest_without(client, head, hash);
+	if (digest == 0 || (digest != 1 && digest != digest_without(client, head, hash)))
+		return false;
+	return !may_have_split(client->super, bucket, heads);
 }
 
 static uint32_t reversed(uint32_t bits) {

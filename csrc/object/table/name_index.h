@@ -53,6 +53,10 @@ uint32_t pm_index_find_name_optimistic(const pm_client *client, const uint8_t *n
 /* Like pm_index_find_name_optimistic, but compares only the hash and length, so it may find a different name. */
 uint32_t pm_index_guess_name(const pm_client *client, uint32_t bytes, uint32_t hash);
 
+/* Returns true only if no sealed object has had a name with this hash throughout the call. Lock-free, so it may return
+ * false without a reason. A rebuild or pm_index_shrink can make it wrong, which is why those wake all waiters. */
+bool pm_index_lacks(const pm_client *client, uint32_t hash);
+
 /* Writes the slots of the next few chains, or of part of a long one, and returns their number. Requires the lock. *cursor starts at 0, and
  * is 0 again at the end.
  *

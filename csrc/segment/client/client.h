@@ -86,13 +86,15 @@ enum pm_contention {
 enum pm_wakeup_group {
 	PM_WAKE_SUBSCRIBERS = 1,
 	PM_WAKE_SERVER = 2,
-	PM_WAKE_EVERYONE = 4
+	PM_WAKE_EVERYONE = 4,
+	PM_WAKE_CHOSEN = 8 /* the clients in pm_client.chosen_clients */
 };
 
 /* The clients to notify after the lock is released; see segment/wait/waiters.h. */
 typedef struct pm_pending_wakeups {
 	uint64_t buckets; /* one bit per bucket */
 	uint32_t groups;  /* bits of enum pm_wakeup_group */
+	uint32_t columns; /* the columns of the hashes in `buckets` */
 } pm_pending_wakeups;
 _Static_assert(PM_WAIT_BUCKETS <= 64, "a bit each");
 
@@ -322,6 +324,8 @@ typedef struct pm_client {
 	pm_lane *lane;                      /* the lane, while `lock_thread` is in it; otherwise NULL */
 	uint32_t contention;                /* enum pm_contention */
 	pm_pending_wakeups pending_wakeups; /* wake-ups to deliver on unlock; guarded by the store's lock */
+	uint64_t chosen_clients[PM_MAX_CLIENTS / 64]; /* one bit per client that pm_notify_topic has yet to wake */
+	uint32_t wake_round;                          /* the source of the values of `loop_waiting` */
 	uint32_t quota;                               /* heap granules that this client's objects may use; 0: no limit */
 	uint32_t index;                               /* position in this process's registry of clients */
 	bool enlisted;                                /* this client's record is published; true from attach to detach */
@@ -409,6 +413,27 @@ typedef struct pm_put_condition {
 	uint32_t owner_token; /* a handle that keeps the put from evicting `owner`, or 0 */
 } pm_put_condition;
 
+/* What an event loop was woken for; see pm_client_record. */
+typedef struct pm_woken {
+	uint64_t keys;
+	uint32_t groups;
+} pm_woken;
+
+/* What the waiters of a store's event loop are waiting for; see api/wait/watches.h. */
+typedef struct pm_watches {
+	struct pm_watch *rows;
+	struct pm_watch_lists *lists;
+	uint32_t capacity, used, free;
+	uint32_t waiters;
+	uint32_t current;        /* the waiter that is being polled, or 0 */
+	uint32_t due;            /* the first waiter that plasmid_waiters_next has yet to return */
+	uint32_t reaped;         /* superblock.reaped at the last check */
+	uint32_t session_key;    /* the hash under which earlier releases wake this thread for a structure */
+	uint32_t crowded_groups; /* the bits that this store has set in the client's record */
+	uint64_t event_head;     /* if the head of the events has this value, all their watches are unchanged or due */
+	uint32_t next_list;      /* where the next periodic check starts */
+} pm_watches;
+
 struct plasmid_store {
 	pm_client *client;
 	struct plasmid_store *next;
@@ -429,7 +454,9 @@ struct plasmid_store {
 	 * name lookups began; see segment/wait/awaited_names.h. */
 	uint32_t waits, seen, lookup_generation;
 	uint32_t wake_sent;      /* a wake-up is pending */
+	pm_woken woken;          /* its share of the wake-ups in the client's record, if the process has several stores */
 	uint32_t inline_handles; /* how many handles its lock-free puts have added; see pm_inline_handles_added */
+	pm_watches watches;
 	uint32_t events;
 	uint32_t destroyed_reported; /* the event loop has been notified of the store's destruction */
 	uint32_t space_seen;         /* value of the client's `wake` counter before this store last tried to allocate */

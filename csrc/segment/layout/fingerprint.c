@@ -82,7 +82,7 @@ static const fact of_extent[] = {
 #define T pm_client_record
 static const fact of_client_record[] = {
 	ALL, F(epoch), F(state), F(pid), F(file), F(opened_ms), F(charge), F(quota), F(oldest), F(subscriptions),
-	F(waiting), F(pad), ADDED(held_sections) ADDED(held_check)
+	F(waiting), F(pad), ADDED(held_sections) ADDED(held_check) ADDED(woken_keys) ADDED(crowded_groups)
 	F(wake), F(blocked), F(notifier_seq), F(loop_waiting), F(collect), F(preallocated), F(wake_socket), F(wake_key), F(wake_seq), F(notifying),
 	F(started), F(pid_namespace), F(awaited_ms), F(awaited_groups), F(awaited_since), F(serves), F(woken_groups),
 	F(mapped), F(tail), ADDED(gc_us) ADDED(gc_count) ADDED(gc_epoch) ADDED(reserving) ADDED(polled_socket)

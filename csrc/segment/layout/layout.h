@@ -65,6 +65,8 @@
 #define PM_ALIGNMENT 64u         /* bytes: the alignment of every buffer, in memory and in spill files */
 #define PM_LARGE_BYTES 32768u    /* objects of at least this size own whole pages and are read in place */
 #define PM_WAIT_BUCKETS 64u      /* hash buckets; a collision only causes a spurious wake-up */
+#define PM_WAKE_GROUPS 32u       /* the bits of pm_client_record.woken_groups; two buckets share one */
+#define PM_WAKE_COLUMNS 32u      /* the parts of a group that pm_client_record.woken_keys tells apart */
 #define PM_EVENT_CELLS 16384u    /* size of the event ring; must be a power of two */
 #define PM_TOMBSTONES 1024u      /* number of freed ids that are remembered after their slots are reused */
 #define PM_MAX_CLIENTS 1024u
@@ -116,11 +118,16 @@ typedef struct pm_client_record {
 			uint64_t held_sections; /* where a lingering client may still hold objects; see pm_reap_prepare */
 			uint64_t held_check;    /* checksum of that and the client's identity */
 		};
+		/* While the client is active; see segment/wait/waiters.h. Any values are safe. */
+		struct {
+			uint64_t woken_keys;     /* the groups (low half) and columns of the hashes that have changed */
+			uint32_t crowded_groups; /* the groups in which the client wants to be told the columns */
+		};
 	};
 	uint32_t wake;         /* at byte 64: futex for blocked threads; incremented to make them recheck */
 	uint32_t blocked;      /* number of blocked threads; the futex wake is skipped if 0 */
 	uint32_t notifier_seq; /* futex for the notifier thread; incremented when an event loop should recheck */
-	uint32_t loop_waiting; /* an event loop is waiting; the notifier thread is not woken otherwise */
+	uint32_t loop_waiting; /* 0 if no event loop is waiting, so that none is woken; see segment/wait/waiters.h */
 	uint32_t collect;      /* last garbage collection request (superblock.collect) that this client handled */
 	uint32_t preallocated; /* entries reserved by this client; already counted in superblock.objects and sealed_total */
 	uint64_t wake_socket;  /* socket to wake directly if only one event loop waits; 0: wake the notifier thread instead */
@@ -133,7 +140,7 @@ typedef struct pm_client_record {
 	uint64_t awaited_groups; /* hash groups of names that the client was woken for but has not looked up yet */
 	uint32_t awaited_since;  /* superblock.clock when awaited_groups last became non-empty */
 	uint32_t serves;         /* enum pm_serves; see api/cluster/server.c */
-	uint32_t woken_groups;   /* bit mask of the name and id hash groups that changed since the last plasmid_woken */
+	uint32_t woken_groups;   /* bit mask of the name and id hash groups that changed since the process last took it */
 	uint32_t mapped;         /* heap granules that the client has mapped; see segment/settings/capacity.h */
 	union {
 		uint8_t tail[40]; /* what the fields below leave of it is zeroed, and reserved for future fields */

@@ -21,7 +21,7 @@
 #define PM_AWAITED_MS 5000u
 
 static inline uint32_t pm_name_group(uint32_t hash) {
-	return 1u << hash % 32;
+	return 1u << hash % PM_WAKE_GROUPS;
 }
 
 /* Records, for the client at index `record`, that a name with this hash has changed. Called without the lock. */

@@ -21,6 +21,12 @@ static void set_interest(pm_client *client, uint32_t index) {
 	pm_fence();
 }
 
+void pm_wait_renew(pm_client *client) {
+	uint32_t *loop_waiting = &client->records[client->slot].loop_waiting, round = pm_load(loop_waiting);
+	while (round != 0 && !pm_cas(loop_waiting, &round, pm_next_round(client))) {
+	}
+}
+
 void pm_wait_register(pm_client *client, uint32_t hash) {
 	set_interest(client, hash % PM_WAIT_BUCKETS);
 }
@@ -45,6 +51,25 @@ bool pm_wakeups_pending(const pm_client *client) {
 	return false;
 }
 
+/* Wakes a client's event loop through its socket, if that is needed. Returns false if its notifier thread has to. */
+static bool wake_loop(pm_client *client, pm_client_record *at) {
+	uint32_t round = pm_load(&at->loop_waiting);
+	if (round == 0)
+		return true;
+	const uint64_t wake_socket = pm_load(&at->wake_socket);
+	const bool has_rounds = round >= PM_FIRST_ROUND;
+	if (wake_socket == 0)
+		return false;
+	if (pm_load(&at->polled_socket) == wake_socket || (has_rounds && round % 2 == 1))
+		return true;
+	if (!pm_wake_socket_send(pm_wake_sender_fd(client), wake_socket, pm_load_relaxed(&at->wake_key)))
+		return false;
+	/* Only after the send, so that a waker that is stopped or killed here holds up no other. */
+	if (has_rounds)
+		(void)pm_cas(&at->loop_waiting, &round, round + 1);
+	return true;
+}
+
 /* Wakes a client's blocked threads and event loops. Unless `force` is set, skips the threads if `blocked` is 0 and the
  * event loops if `loop_waiting` is 0. That is safe because a waiter updates those fields before setting its waiter
  * bit. */
@@ -58,12 +83,7 @@ static void wake_client(pm_client *client, uint32_t record, bool force) {
 	pm_fence_after_update();
 	if (force || pm_load(&at->blocked) != 0)
 		pm_futex_wake(&at->wake, INT32_MAX);
-	if (!force && pm_load(&at->loop_waiting) == 0)
-		return;
-	uint64_t wake_socket = pm_load(&at->wake_socket);
-	if (!force && wake_socket != 0 &&
-	    (pm_load(&at->polled_socket) == wake_socket ||
-	     pm_wake_socket_send(pm_wake_sender_fd(client), wake_socket, pm_load_relaxed(&at->wake_key))))
+	if (!force && wake_loop(client, at))
 		return;
 	pm_add(&at->wake_seq, 1);
 	pm_add(&at->notifier_seq, 1);
@@ -100,6 +120,26 @@ void pm_wake_notifiers(pm_client *client) {
 
 void pm_notify(pm_client *client, uint32_t hash) {
 	client->pending_wakeups.buckets |= 1ull << hash % PM_WAIT_BUCKETS;
+	client->pending_wakeups.columns |= 1u << pm_wake_column(hash);
+}
+
+/* False for a client of an earlier release, and for one without a waiting event loop. */
+static bool reads_keys(const pm_client_record *record) {
+	return pm_load(&record->loop_waiting) >= PM_FIRST_ROUND;
+}
+
+static void add_keys(pm_client_record *record, uint32_t groups, uint32_t columns) {
+	pm_or(&record->woken_keys, (uint64_t)columns << 32 | groups);
+}
+
+void pm_notify_topic(pm_client *client, uint32_t record, uint32_t hash, uint32_t topic) {
+	if (record >= client->plan.max_clients || !reads_keys(&client->records[record])) {
+		pm_notify(client, hash);
+		return;
+	}
+	add_keys(&client->records[record], pm_name_group(topic), 1u << pm_wake_column(topic));
+	pm_or(&client->chosen_clients[record / 64], 1ull << record % 64);
+	client->pending_wakeups.groups |= PM_WAKE_CHOSEN;
 }
 
 void pm_notify_subscribers(pm_client *client) {
@@ -119,22 +159,36 @@ void pm_notify_all(pm_client *client) {
 		pm_wake_all(client);
 }
 
-/* Takes the waiters from one 64-bit word of bucket `index`: clears their bits, and notes in each waiter's record what
- * it is being woken for. Returns the cleared bits. */
-static uint64_t take_waiters(pm_client *client, uint32_t index, uint32_t word) {
+/* Takes the waiters from one 64-bit word of bucket `index`: clears their bits unless their group is crowded, and notes
+ * in each waiter's record what it is being woken for. Returns their bits. */
+static uint64_t take_waiters(pm_client *client, uint32_t index, uint32_t word, uint32_t columns) {
 	uint64_t *bits = bucket(client, index) + word;
-	uint64_t taken = pm_load_relaxed(bits) == 0 ? 0 : pm_exchange(bits, 0);
-	for (uint64_t left = taken; left != 0; left &= left - 1) {
-		uint32_t record = word * 64 + (uint32_t)__builtin_ctzll(left);
+	const uint64_t waiters = pm_load(bits);
+	const uint32_t group = pm_name_group(index);
+	for (uint64_t left = waiters; left != 0; left &= left - 1) {
+		const uint32_t record = word * 64 + (uint32_t)__builtin_ctzll(left);
 		/* A corrupt bit must not cause a write beyond the records. */
-		if (record >= client->plan.max_clients)
-			return taken & ~left;
+		if (record >= client->plan.max_clients) {
+			pm_and(bits, ~left);
+			return waiters & ~left;
+		}
+		pm_client_record *at = &client->records[record];
+		const bool is_crowded =
+				index < PM_WAIT_BUCKETS && (pm_load_relaxed(&at->crowded_groups) & group) != 0 && reads_keys(at);
+		if (!is_crowded)
+			pm_and(bits, ~(left & -left));
+		/* Subscribers and the server check after every wake-up. */
+		if (index >= PM_WAIT_BUCKETS && reads_keys(at))
+			continue;
 		/* Mark the names as awaited before waking the client, because the client clears that mark once it wakes. */
 		if (index < PM_WAIT_BUCKETS)
 			pm_awaited_notify(client, record, index);
-		pm_or(&client->records[record].woken_groups, index < PM_WAIT_BUCKETS ? pm_name_group(index) : UINT32_MAX);
+		if (is_crowded)
+			add_keys(at, group, columns);
+		else
+			pm_or(&at->woken_groups, index < PM_WAIT_BUCKETS ? group : UINT32_MAX);
 	}
-	return taken;
+	return waiters;
 }
 
 /* Wakes each client once even if it waits on several buckets, because a wake-up is a system call. */
@@ -142,11 +196,13 @@ static __attribute__((noinline)) void notify_buckets(pm_client *client, pm_pendi
 	for (uint32_t word = 0; word < client->plan.holder_words; word++) {
 		uint64_t taken = 0;
 		for (uint64_t left = pending_wakeups.buckets; left != 0; left &= left - 1)
-			taken |= take_waiters(client, (uint32_t)__builtin_ctzll(left), word);
+			taken |= take_waiters(client, (uint32_t)__builtin_ctzll(left), word, pending_wakeups.columns);
 		if ((pending_wakeups.groups & PM_WAKE_SUBSCRIBERS) != 0)
-			taken |= take_waiters(client, EVENTS, word);
+			taken |= take_waiters(client, EVENTS, word, 0);
 		if ((pending_wakeups.groups & PM_WAKE_SERVER) != 0)
-			taken |= take_waiters(client, REQUESTS, word);
+			taken |= take_waiters(client, REQUESTS, word, 0);
+		if ((pending_wakeups.groups & PM_WAKE_CHOSEN) != 0 && pm_load_relaxed(&client->chosen_clients[word]) != 0)
+			taken |= pm_exchange(&client->chosen_clients[word], 0);
 		for (; taken != 0; taken &= taken - 1)
 			wake_client(client, word * 64 + (uint32_t)__builtin_ctzll(taken), false);
 	}
@@ -164,7 +220,7 @@ static bool has_waiters(pm_client *client, uint64_t buckets) {
 }
 
 void pm_notify_now(pm_client *client, uint32_t hash) {
-	const pm_pending_wakeups one = {.buckets = 1ull << hash % PM_WAIT_BUCKETS};
+	const pm_pending_wakeups one = {.buckets = 1ull << hash % PM_WAIT_BUCKETS, .columns = 1u << pm_wake_column(hash)};
 	pm_fence();
 	if (has_waiters(client, one.buckets))
 		notify_buckets(client, one);
