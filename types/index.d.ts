@@ -1322,7 +1322,7 @@ export declare class Store implements Disposable {
   stats(): StoreStats;
   /**
    * Reports what holds the store's objects: one row (pid 0) for pins and containing objects, then one per process.
-   * Given a target, reports the holders of that object, whatever its state.
+   * That scans all objects. Given a target, reports the holders of that object, whatever its state.
    *
    * @throws ObjectNotFoundError, FreedError, ObjectLostError.
    * @example
@@ -1335,6 +1335,7 @@ export declare class Store implements Disposable {
   holders(target: Target): Holder[];
   /**
    * Reports object count, bytes and age per process and kind of hold; with `callSites`, also per source line.
+   * Scans all objects.
    *
    * @example `console.table(store.usage());`
    */

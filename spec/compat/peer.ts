@@ -98,6 +98,27 @@ export async function openPeer(checkout: string, directory: string, name: string
       const snapshot = (await load("snapshot")) as typeof import("../../src/snapshot/index.ts");
       return (await snapshot.load(store, file, { once: true })).loaded;
     },
+    /** Sends to each channel `user N` and puts each name `reply N`, in turn with the other side's answers. */
+    async serveUsers(count: number) {
+      for (let i = 0; i < count; i++) {
+        using user = Channel.open<number>(store, `user ${i}`, { capacity: 1 });
+        await user.send(i);
+        store.put(await store.get(`request ${i}`), { name: `reply ${i}`, pin: "name" });
+      }
+    },
+    /** The other side of `serveUsers`. It waits for everything at once, and returns the replies. */
+    beUsers(count: number) {
+      const be = async (_: unknown, i: number) => {
+        const reply = store.get<number>(`reply ${i}`);
+        using user = Channel.open<number>(store, `user ${i}`, { capacity: 1 });
+        for await (const value of user) {
+          store.put(value, { name: `request ${i}`, pin: "name" });
+          break;
+        }
+        return await reply;
+      };
+      return Promise.all(Array.from({ length: count }, be));
+    },
     async tryLock() {
       lock = Lock.tryAcquire(store, "lock");
       return lock !== undefined;

@@ -116,6 +116,18 @@ for (const release of LATER_RELEASES) {
       await peer.close();
     });
 
+    test("neither misses a wake-up from the other while it waits for many channels and names", async () => {
+      for (const oldWaits of [false, true]) {
+        const name = `crowd-${release.name}-${oldWaits}`;
+        const [old, current] = [await startPeer(sharing.path, name), await openPeer(root, directory, name)];
+        const [waiter, server] = oldWaits ? [old, current] : [current, old];
+        const count = oldWaits ? 40 : 150;
+        const [replies] = await Promise.all([waiter.beUsers(count), server.serveUsers(count)]);
+        expect(replies).toEqual(Array.from({ length: count }, (_, i) => i));
+        await Promise.all([old.close(), current.close()]);
+      }
+    }, 60_000);
+
     test.each(runtimes.flatMap(runtime => ["the release", "this version"].map(creator => [creator, runtime] as const)))(
       "they share the store, cache, channel and synchronization that %s created, with the release on %s",
       async (creator, runtime) => {

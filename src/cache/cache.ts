@@ -325,8 +325,9 @@ export class Cache<T = unknown> implements Disposable {
   }
 
   /**
-   * Iterates over the keys that start with `prefix` and have a fresh value. Reads every matching value. A key that
-   * exists throughout is reported exactly once, even if it is set again. A key added meanwhile may be reported too.
+   * Iterates over the keys that start with `prefix` and have a fresh value. Scans all keys, and reads every matching
+   * value. A key that exists throughout is reported exactly once, even if it is set again. A key added meanwhile may be
+   * reported too.
    *
    * @example `for (const key of cache.keys("/")) console.log(key);`
    */

@@ -10,6 +10,7 @@ import { MAX_TIMER_MS, now, startUserTimeout, type Timeout } from "../runtime/ti
 import { gateOf, refsOf, valuesOf } from "../store/access.ts";
 import { ReadMode } from "../store/read/read-mode.ts";
 import type { Store } from "../store/store.ts";
+import { Waker } from "../store/wait/wait-queue.ts";
 import { BUNDLE_HEAD_BYTES } from "./bundle.ts";
 import { type ChannelCalls, ENDED, Role } from "./calls.ts";
 import { DeadLetters } from "./dead-letters.ts";
@@ -90,6 +91,7 @@ export class Inbox {
   /** The mode at the last fetch. A queue can still adopt "fanout" while no message is running. */
   #fansOut: boolean;
   readonly #row: number;
+  readonly #waker = new Waker();
   #batch: Received[] = [];
   #next = 0;
   #fetchedAt = 0;
@@ -172,11 +174,11 @@ export class Inbox {
     const poll = () => {
       timer?.cancel();
       if (this.#isStopped || this.#retries.length > 0 || this.#fetch(true) || this.isFinished) return true;
-      if (this.#nextTimerMs > 0) timer = startUserTimeout(() => structures.poll(), this.#nextTimerMs);
+      if (this.#nextTimerMs > 0) timer = startUserTimeout(() => this.#wake(), this.#nextTimerMs);
       return false;
     };
     try {
-      await structures.until(poll, undefined, () => undefined);
+      await structures.until(poll, undefined, undefined, this.#waker);
     } finally {
       timer?.cancel();
     }
@@ -187,8 +189,16 @@ export class Inbox {
   async outlast(error: unknown): Promise<void> {
     const lock = gateOf(this.#store);
     if (!lock.catches(error)) throw error;
-    const isOver = () => this.#isStopped || lock.error === undefined;
-    await this.#calls.structures.until(isOver, undefined, () => undefined);
+    const { structures } = this.#calls;
+    const isOver = () => {
+      structures.waits.watchAnything();
+      return this.#isStopped || lock.error === undefined;
+    };
+    await structures.until(isOver, undefined, undefined, this.#waker);
+  }
+
+  #wake(): void {
+    this.#calls.structures.waits.wake(this.#waker);
   }
 
   /** True if the inbox was stopped, or the channel has ended and no retried message is still to come. */
@@ -275,7 +285,7 @@ export class Inbox {
   #retryLocally(message: Received, delayMs: number): void {
     if (delayMs === 0) {
       this.#retries.push(message);
-      this.#calls.structures.poll();
+      this.#wake();
       return;
     }
     const ms = Math.min(delayMs, MAX_TIMER_MS);
@@ -333,7 +343,7 @@ export class Inbox {
     this.#isStopped = true;
     this.#dropBatch();
     this.#closeIfDrained();
-    if (!this.#isClosed) this.#calls.structures.poll();
+    if (!this.#isClosed) this.#wake();
   }
 
   /** Closes the inbox, returning all unsettled messages to the other receivers. */
@@ -350,7 +360,7 @@ export class Inbox {
     this.#deadLetters.close();
     for (const original of this.#pinned) this.#release(original);
     this.#calls.leave(this.#row, false);
-    this.#calls.structures.poll();
+    this.#wake();
   }
 
   /** Returns undefined if the inbox is closed already. */

@@ -11,6 +11,7 @@ import { refsOf, valuesOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { SpaceReclaimer } from "../store/wait/space-reclaimer.ts";
 import { checkSignal, timeoutOf, type WaitOptions } from "../store/wait/wait-options.ts";
+import { Waker } from "../store/wait/wait-queue.ts";
 import { type ChannelCalls, ENDED, Role } from "./calls.ts";
 import { MESSAGES_PER_CLOCK_READ, SPACE_TIMEOUT_MS, TIME_SLICE_MS } from "./timeouts.ts";
 
@@ -30,6 +31,8 @@ const SENT = Promise.resolve(undefined);
 
 /** A queued send or `end`. */
 interface Pending {
+  /** Set while it is queued. */
+  waker?: Waker | undefined;
   /** True while waiting for space in the store. */
   isBusy: boolean;
   /** True if some values are not encoded or stored yet. */
@@ -337,7 +340,7 @@ export class Outbox {
     this.#leave();
     // Apply a queued `end` now, or the receivers would wait forever.
     if (this.#ending !== undefined) this.segment.core.plasmid_channel_end(this.segment.at, this.calls.token);
-    if (this.#waiting.length > 0) this.calls.structures.poll();
+    for (const batch of [...this.#waiting]) this.#wake(batch);
   }
 
   /** Sends an object, and hands its ownership to the channel. */
@@ -382,21 +385,36 @@ export class Outbox {
   }
 
   async #wait(batch: Pending, options: WaitOptions | undefined, fullError: () => Error): Promise<void> {
-    const { structures } = this.calls;
+    batch.waker = new Waker();
     this.#waiting.push(batch);
     try {
-      await structures.until(
+      await this.calls.structures.until(
         () => this.#poll(batch, fullError),
         options,
         () => this.#timeoutError(batch, fullError),
+        batch.waker,
       );
     } finally {
       batch.drop();
-      const index = this.#waiting.indexOf(batch);
-      if (index >= 0) this.#waiting.splice(index, 1);
+      this.#dequeue(batch);
       if (this.#waiting.length === 0) this.#leave();
-      else if (index === 0) structures.poll();
     }
+  }
+
+  // Only the first batch waits for the channel, so it hands over to the next.
+  #dequeue(batch: Pending): void {
+    if (batch.waker === undefined) return;
+    batch.waker = undefined;
+    if (this.#waiting[0] !== batch) {
+      this.#waiting.splice(this.#waiting.indexOf(batch), 1);
+      return;
+    }
+    this.#waiting.shift();
+    this.#wake(this.#waiting[0]);
+  }
+
+  #wake(batch: Pending | undefined): void {
+    if (batch?.waker !== undefined) this.calls.structures.waits.wake(batch.waker);
   }
 
   #leave(): void {
@@ -413,13 +431,13 @@ export class Outbox {
   #poll(batch: Pending, fullError: () => Error): boolean {
     if (batch.error !== undefined) throw batch.error;
     if (this.#waiting[0] !== batch || batch.isBusy) return false;
-    // Register as a waiting sender. If the table of senders is full, this thread gets no wake-up and polls instead.
+    // Register as a waiting sender. If the table of senders is full, only the periodic checks poll this wait.
     if (this.#row === 0) this.#row = this.calls.join(Role.SENDER);
     const code = batch.send(this.#row);
     if (typeof code !== "number") this.#await(batch, code);
     else if (SpaceReclaimer.isOutOfSpace(code)) this.#await(batch, this.#reclaimSpace(batch));
     else if (code === 0 && this.#throwsWhenFull) throw fullError();
-    else if (this.#check(code) === 1) this.#waiting.shift();
+    else if (this.#check(code) === 1) this.#dequeue(batch);
     return code === 1;
   }
 
@@ -446,7 +464,7 @@ export class Outbox {
     const end = (error?: unknown) => {
       batch.isBusy = false;
       batch.error ??= error;
-      this.calls.structures.poll();
+      this.#wake(batch);
     };
     work.then(() => end(), end);
   }

@@ -84,7 +84,7 @@ export class StoreInternals implements ValueHome {
     this.refs = new Refs(segment, this);
     this.warnings = new WriteWarnings(segment);
     this.lock = new LockGate(segment, store);
-    this.waits = new WaitQueue(segment.name, this.lock, settings.polling, closed => this.#endedError(closed));
+    this.waits = new WaitQueue(segment, this.lock, settings.polling, closed => this.#endedError(closed));
     this.gc = new Governor(segment, settings.gc);
     const { codec, refs, warnings, waits, gc } = this;
     const reclaimer = new SpaceReclaimer(segment, waits, gc, settings);

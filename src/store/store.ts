@@ -667,7 +667,7 @@ export class Store implements Disposable {
 
   /**
    * Reports what holds the store's objects: one row (pid 0) for pins and containing objects, then one per process.
-   * Given a target, reports the holders of that object, whatever its state.
+   * That scans all objects. Given a target, reports the holders of that object, whatever its state.
    *
    * @throws ObjectNotFoundError, FreedError, ObjectLostError.
    * @example
@@ -686,6 +686,7 @@ export class Store implements Disposable {
 
   /**
    * Reports object count, bytes and age per process and kind of hold; with `callSites`, also per source line.
+   * Scans all objects.
    *
    * @example `console.table(store.usage());`
    */

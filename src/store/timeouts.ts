@@ -47,7 +47,7 @@ export const MAX_BLOCKING_CALL_MS = 25;
 
 // Polling and background work
 
-/** How often waiters poll a shared structure, in case the process that should wake them is stopped. */
+/** How often the waiters of shared structures are checked, in case the process that should wake them is stopped. */
 export const STRUCTURE_POLL_MS = 100;
 
 /** How often a writer polls for space that can appear without a wake-up, such as free space in the file system. */

@@ -11,6 +11,7 @@ import type { Store } from "../store/store.ts";
 import { kindName } from "../store/structure-name.ts";
 import { countAsWait } from "../store/wait/thread-waits.ts";
 import { timeoutOf, type WaitOptions, within } from "../store/wait/wait-options.ts";
+import { Waker } from "../store/wait/wait-queue.ts";
 
 type PermitKind = (typeof StructureKind)["lock" | "semaphore"];
 
@@ -45,6 +46,7 @@ export class PermitQueue {
   readonly name: string;
   readonly #kind: PermitKind;
   readonly #structures: SharedStructures;
+  readonly #waker = new Waker();
   #claims!: Claims;
   /** Identifies the lock across all Store instances that have it open. */
   id!: string;
@@ -155,14 +157,14 @@ export class PermitQueue {
       claim = this.#request(request);
       return claim !== undefined;
     };
-    await this.#structures.until(poll, options, () => this.#timeoutError());
+    await this.#structures.until(poll, options, () => this.#timeoutError(), this.#waker);
     return claim!;
   }
 
   release({ claims, row, permits }: Claim): void {
     this.#claimed--;
     claims.release(row, permits);
-    if (this.#callers !== 0) this.#structures.poll();
+    this.#structures.waits.wake(this.#waker);
   }
 
   #request(request: ClaimRequest): Claim | undefined {

@@ -79,7 +79,8 @@ test("once a wait has ended, the next change of its name does not wake the proce
 });
 
 test("a wait whose last lookup fails is rejected with that error", async () => {
-  const waiting = new WaitQueue("s", freshStore().internals.lock, false, () => new StoreClosedError("closed"));
+  const { segment, lock } = freshStore().internals;
+  const waiting = new WaitQueue(segment, lock, false, () => new StoreClosedError("closed"));
   waiting.attach({ hold() {}, release() {}, rest() {} } as unknown as WakeLoop);
   const before = threadWaits.count;
   const late = () => {
@@ -110,7 +111,7 @@ test("a wake loop without a working socket reports an error, and refuses waits",
     core: { plasmid_wake_fd: () => 999_999, plasmid_wake_fd_close: () => 0 },
     check: (fd: number) => fd,
   };
-  const wakeful = { pauseMs: 0, poll() {}, destroyed() {}, failed: (error: PlasmidError) => (failed = error) };
+  const wakeful = { poll() {}, destroyed() {}, failed: (error: PlasmidError) => (failed = error) };
   const fake = segment as unknown as Segment;
   const loop = new WakeLoop(fake, wakeful, new WriteWarnings(fake), {} as Governor);
   for (let i = 0; i < 100 && failed === undefined; i++) await Bun.sleep(1);

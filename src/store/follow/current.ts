@@ -95,7 +95,7 @@ export class Current<T = unknown> implements Listener {
     this.#versions = versions;
     this.#reader = reader;
     reader.setWatcher?.(this);
-    this.#forget = listenWeakly(components.waits, this, () => {
+    this.#forget = listenWeakly(components.waits, this, versions.waker, () => {
       versions.stop?.();
       onDropped();
     });
@@ -104,6 +104,7 @@ export class Current<T = unknown> implements Listener {
     } catch {
       // The first read of the value throws the error.
     }
+    components.waits.wake(versions.waker);
   }
 
   /**
@@ -136,7 +137,9 @@ export class Current<T = unknown> implements Listener {
       this.#refresh();
       return this.#kept !== NO_REF;
     };
-    return this.#components.waits.until(poll).then(() => this as ReadyCurrent<T>);
+    return this.#components.waits
+      .until(poll, undefined, undefined, this.#versions.waker)
+      .then(() => this as ReadyCurrent<T>);
   }
 
   /** @internal */

@@ -93,7 +93,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
     this.#store = store;
     this.#reader = reader;
     reader.setWatcher?.(this);
-    this.#unlisten = reader.onReplaced && listenWeakly(waits, this, () => versions.stop?.());
+    this.#unlisten = reader.onReplaced && listenWeakly(waits, this, versions.waker, () => versions.stop?.());
   }
 
   /**
@@ -123,7 +123,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
    */
   async return(): Promise<IteratorResult<T, undefined>> {
     this.#end();
-    this.#waits.poll();
+    this.#waits.wake(this.#versions.waker);
     return { done: true, value: undefined };
   }
 
@@ -174,7 +174,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
     this.#isWatching = false;
     while (!this.#ended) {
       try {
-        await this.#waits.until(() => this.#poll(), this.#waiting);
+        await this.#waits.until(() => this.#poll(), this.#waiting, undefined, this.#versions.waker);
         if (this.#found !== undefined) return { done: false, value: (await this.#take(this.#found)) as T };
       } catch (error) {
         if (ENDS.some(type => error instanceof type)) this.#ended = true;
@@ -200,7 +200,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
       const value = await this.#reader.get(ref, this.#waiting);
       this.#isWatching = this.#unlisten !== undefined && !this.#ended;
       // It may have been replaced during the read.
-      if (this.#isWatching) this.#waits.poll();
+      if (this.#isWatching) this.#waits.wake(this.#versions.waker);
       return value;
     } catch (error) {
       // The error may be transient, so retry this version on the next call, unless it is damaged. An ObjectLostError

@@ -8,6 +8,7 @@ import { MAX_TIMER_MS } from "../../runtime/time/clock.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { ClusterNames } from "../cluster-client/cluster-names.ts";
 import { checkObjectName } from "../name.ts";
+import type { Waker } from "../wait/wait-queue.ts";
 import { type Components, Current, type CurrentOptions, type VersionReader } from "./current.ts";
 import { Follower, type FollowOptions } from "./follower.ts";
 import { NameVersions, type Versions } from "./name-versions.ts";
@@ -83,7 +84,7 @@ export class Following {
     checkObjectName(name);
     if (names === undefined) return new NameVersions(this.#deps.segment, this.#deps.refs, name);
     const check = () => this.#check();
-    const wake = () => this.#deps.waits.poll();
+    const wake = (waker: Waker) => this.#deps.waits.wake(waker);
     return new PublishedVersions(name, { names, store: this.#store, check, wake, prefetches });
   }
 }

@@ -1,6 +1,7 @@
 import type { Segment } from "../../native/segment.ts";
 import { NO_REF, type ObjectRef, refAt, weakCopyOf } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
+import { Waker } from "../wait/wait-queue.ts";
 
 /** Result code of `plasmid_watch_rebound`: the name is now bound to a different object than the one passed in. */
 const REBOUND = 0;
@@ -9,6 +10,8 @@ const UNBOUND = 2;
 
 /** The successive objects bound to a name. */
 export interface Versions {
+  /** For the waits and listeners that call `next`. */
+  readonly waker: Waker;
   /** Whether the name was bound at the last call of `next`. */
   readonly isBound: boolean;
   /**
@@ -25,6 +28,7 @@ export interface Versions {
 
 /** Tracks the successive objects bound to a name in this store, without retaining them. */
 export class NameVersions implements Versions {
+  readonly waker = new Waker();
   readonly #segment: Segment;
   readonly #refs: Refs;
   readonly #name: string;

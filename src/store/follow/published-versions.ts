@@ -5,6 +5,7 @@ import { startTimeout } from "../../runtime/time/clock.ts";
 import type { ClusterNames, LocalReader } from "../cluster-client/cluster-names.ts";
 import { NAME_RETRY_BACKOFF_MS } from "../timeouts.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
+import { Waker } from "../wait/wait-queue.ts";
 import type { Versions } from "./name-versions.ts";
 
 /** Consecutive failures, about 10 seconds' worth, after which the application is warned that its value may be stale. */
@@ -22,13 +23,14 @@ interface FollowContext {
   /** @throws if the store cannot be used. */
   readonly check: () => void;
   /** Makes the reader call `next` again. */
-  readonly wake: () => void;
+  readonly wake: (waker: Waker) => void;
   /** Whether to fetch the next version before the reader asks for it. */
   readonly prefetches: boolean;
 }
 
 /** Tracks the successive objects published under a cluster-wide name, and fetches each before returning it. */
 export class PublishedVersions implements Versions {
+  readonly waker = new Waker();
   readonly #name: string;
   readonly #context: FollowContext;
   /** The name's ref string at the last lookup: null if it was unbound, undefined if that is not known. */
@@ -109,6 +111,6 @@ export class PublishedVersions implements Versions {
     this.#known = text;
     this.#arrived = ref;
     this.#waiting = undefined;
-    wake();
+    wake(this.waker);
   }
 }

@@ -6,14 +6,14 @@ import { isInProcess } from "../../native/backend.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
-import { coalesced, now } from "../../runtime/time/clock.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { areRefs, formatTarget, type Target, targetOf } from "../target.ts";
 import { GET_SYNC_TIMEOUT_MS } from "../timeouts.ts";
 import type { Readiness } from "../wait/readiness.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import { BlockingCall } from "../wait/thread-waits.ts";
 import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-options.ts";
-import { ALL_GROUPS, type Interest, type WaitQueue } from "../wait/wait-queue.ts";
+import type { Wait, WaitQueue } from "../wait/wait-queue.ts";
 import { type Absent, type Found, ReadMode, type Spilled } from "./read-mode.ts";
 import type { Resolver } from "./resolver.ts";
 import { Restore } from "./restore.ts";
@@ -21,10 +21,11 @@ import { Restore } from "./restore.ts";
 /** Number of event loop iterations for which a get retries in a full store before it fails. */
 const MAX_FULL_RETRIES = 5;
 
-/** A get of a list watches at most this many targets at once, because each wake-up checks every watched target. */
+/** A get of a list watches at most this many targets at once, which bounds the fetches and restores that it starts. */
 const MAX_WATCHED = 1024;
 
-const NO_CODES = new Int32Array();
+/** `wait` checks its targets in groups of this size, with one native call each. */
+const TARGETS_PER_PART = 32;
 
 interface TargetResolver {
   resolve(target: Target, mode: ReadMode): Found | Absent | Spilled;
@@ -32,8 +33,6 @@ interface TargetResolver {
 
 /** One target that a get is waiting for. */
 interface PendingRead {
-  /** One bit, hashed from the target's name or id, that filters out unrelated wake-ups; 0 until computed. */
-  group: number;
   readonly target: Target;
   /** Position in the result array. */
   readonly index: number;
@@ -62,7 +61,6 @@ export class PendingReads {
   readonly #readiness: Readiness;
   readonly #waits: WaitQueue;
   readonly #gc: Governor;
-  readonly #pollSoon = coalesced(() => this.#waits.poll(), 0);
   /** Number of reads that have completed after waiting. */
   #completed = 0;
 
@@ -78,14 +76,9 @@ export class PendingReads {
   async get(target: Target, options: WaitOptions | undefined, resolver?: TargetResolver): Promise<unknown> {
     const values: unknown[] = [];
     const read = this.#pendingRead(target, 0, resolver);
-    const interest: Interest = { groups: ALL_GROUPS };
-    const poll = () => {
-      if (this.#attempt(read, values)) return true;
-      interest.groups = this.#groupsOf([read]);
-      return false;
-    };
+    const poll = () => this.#attempt(read, values);
     try {
-      await this.#waits.until(poll, options, () => this.#timedOut(read.target), undefined, interest);
+      await this.#waits.until(poll, options, () => this.#timedOut(read.target));
     } catch (error) {
       return this.retry(error, options, () => this.get(target, options, resolver));
     } finally {
@@ -161,31 +154,37 @@ export class PendingReads {
     // Ref strings are watched as refs, but the result contains the caller's original targets.
     const given: readonly Target[] = targets;
     const watched = areRefs(given) ? given : targets.map(target => targetOf(target));
-    let pending = this.#readiness.pendingOf(watched);
+    const pending = this.#readiness.pendingOf(watched);
     if (targets.length - pending.length >= count || timeoutMs === 0) return splitAt(targets, watched, pending);
-    const poll = () => {
-      const codes = this.#readiness.watchMany(pending);
-      pending = pending.filter(
+    const parts: Target[][] = [];
+    let readyCount = targets.length - pending.length;
+    const pollPart = (part: Target[]) => {
+      const codes = this.#readiness.watchMany(part);
+      const left = part.filter(
         (target, i) => codes[i] === 1 || (codes[i] !== Code.LOST && !this.#readiness.watch(target)),
       );
-      return targets.length - pending.length >= count;
+      readyCount += part.length - left.length;
+      part.splice(0, part.length, ...left);
+      return part.length === 0;
     };
-    await this.#waits.until(
-      poll,
-      options,
-      () => undefined,
-      () => pending.length,
-    );
+    const poll = (wait: Wait) => {
+      for (let from = parts.length * TARGETS_PER_PART; from < pending.length; from += TARGETS_PER_PART) {
+        const part = pending.slice(from, from + TARGETS_PER_PART);
+        wait.addPart(() => pollPart(part));
+        parts.push(part);
+      }
+      return readyCount >= count;
+    };
+    await this.#waits.until(poll, options);
     // An object that was ready at some point counts as ready, even if it has since been evicted.
-    pending = this.#readiness.pendingOf(pending);
-    return splitAt(targets, watched, pending);
+    const left = parts.flat().concat(pending.slice(parts.length * TARGETS_PER_PART));
+    return splitAt(targets, watched, this.#readiness.pendingOf(left));
   }
 
   #pendingRead(target: Target, index: number, resolver: TargetResolver = this.#resolver): PendingRead {
     return {
       target: targetOf(target),
       index,
-      group: 0,
       resolver,
       restore: new Restore(this.#segment),
       spilled: undefined,
@@ -200,33 +199,26 @@ export class PendingReads {
   // Resolves once every read has stored its value in `values`.
   async #complete(reads: PendingRead[], values: unknown[], options: WaitOptions | undefined): Promise<void> {
     let next = 0;
-    let pending: PendingRead[] = [];
-    // Targets after the first MAX_WATCHED wait their turn. Names are still read early, or they could be evicted first.
-    const namesAhead = new Set(reads.filter(({ target }, i) => i >= MAX_WATCHED && typeof target === "string"));
-    const interest: Interest = { groups: ALL_GROUPS };
-    const poll = () => {
-      // One native call finds the reads that can make progress.
-      const codes = pending.length > 0 ? this.#readiness.watchMany(pending.map(({ target }) => target)) : NO_CODES;
-      pending = pending.filter(
-        (read, i) => (codes[i] === 1 && !read.restore.isRunning && !read.isDone) || !this.#attempt(read, values),
-      );
-      while (pending.length < MAX_WATCHED && next < reads.length) {
+    let nextAhead = MAX_WATCHED;
+    const pending = new Set<PendingRead>();
+    const attempt = (read: PendingRead) => this.#attempt(read, values) && pending.delete(read);
+    const poll = (wait: Wait) => {
+      for (; next < reads.length && (pending.size < MAX_WATCHED || pending.has(reads[next]!)); next++) {
         const read = reads[next]!;
-        if (!this.#attempt(read, values)) pending.push(read);
-        namesAhead.delete(read);
-        next++;
+        pending.add(read);
+        wait.addPart(() => attempt(read));
       }
-      for (const read of namesAhead) if (this.#readAhead(read, values)) namesAhead.delete(read);
-      interest.groups = this.#groupsOf(pending);
-      return pending.length === 0;
+      // The other targets wait their turn. Names are still read early, or they could be evicted first.
+      for (; nextAhead < reads.length; nextAhead++) {
+        const index = nextAhead;
+        if (typeof reads[index]!.target === "string")
+          wait.addPart(() => index < next || this.#readAhead(reads[index]!, values));
+      }
+      return pending.size === 0;
     };
     try {
-      await this.#waits.until(
-        poll,
-        options,
-        () => this.#timedOut((pending[0] ?? reads[next]!).target),
-        () => pending.length + namesAhead.size,
-        interest,
+      await this.#waits.until(poll, options, () =>
+        this.#timedOut((pending.values().next().value ?? reads[next]!).target),
       );
     } finally {
       for (const { restore } of pending) restore.end();
@@ -240,15 +232,6 @@ export class PendingReads {
     read.isDone = !("absent" in found);
     values[read.index] = found.value;
     return true;
-  }
-
-  // Returns the bit mask of wake-up groups (hash buckets of names and ids) whose changes can unblock these reads. A
-  // narrow mask avoids polling thousands of unrelated gets whenever one name changes.
-  #groupsOf(pending: readonly PendingRead[]): number {
-    const [read] = pending;
-    if (pending.length !== 1 || read!.restore.isRunning || read!.incomplete?.held !== undefined) return ALL_GROUPS;
-    if (read!.group === 0) read!.group = this.#readiness.groupOf(read!.target);
-    return read!.group;
   }
 
   // Tries to read the value into `values`. If it returns false, a wake-up has been requested for the retry.
@@ -307,7 +290,8 @@ export class PendingReads {
 
   #scheduleRetry(read: PendingRead): false {
     read.completedWhenFull = this.#completed;
-    this.#pollSoon();
+    this.#waits.watchAnything();
+    this.#waits.pollSoon();
     return false;
   }
 

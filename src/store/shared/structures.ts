@@ -12,7 +12,7 @@ import { bytesOfStructure, kindName, StructureKind } from "../structure-name.ts"
 import { STRUCTURE_POLL_MS, STRUCTURE_RESTORE_TIMEOUT_MS } from "../timeouts.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
-import type { WaitQueue } from "../wait/wait-queue.ts";
+import type { WaitQueue, Waker } from "../wait/wait-queue.ts";
 import { laterFormatError, STRUCTURE_VERSION, structureVersion } from "./format-versions.ts";
 
 export { StructureKind };
@@ -57,8 +57,8 @@ export interface SharedStructure {
 export class SharedStructures {
   readonly segment: Segment;
   readonly codec: ObjectCodec;
+  readonly waits: WaitQueue;
   readonly #refs: Refs;
-  readonly #waits: WaitQueue;
   readonly #reclaimer: SpaceReclaimer;
   readonly #row = new Uint32Array(Structure.size / 4);
   #waiting = 0;
@@ -70,7 +70,7 @@ export class SharedStructures {
     this.segment = segment;
     this.codec = codec;
     this.#refs = refs;
-    this.#waits = waits;
+    this.waits = waits;
     this.#reclaimer = reclaimer;
   }
 
@@ -197,16 +197,17 @@ export class SharedStructures {
     return this.#reclaimer.reclaimAsync(attempt, bytes, options);
   }
 
-  poll(): void {
-    this.#waits.poll();
-  }
-
-  /** Like `WaitQueue.until`, but also polls every `STRUCTURE_POLL_MS`. */
-  async until(poll: () => boolean, options: WaitOptions | undefined, onTimeout: () => unknown): Promise<void> {
+  /** Like `WaitQueue.until`, with a periodic check in case the process that should wake the wait is stopped. */
+  async until(
+    poll: () => boolean,
+    options: WaitOptions | undefined,
+    onTimeout?: () => unknown,
+    waker?: Waker,
+  ): Promise<void> {
     this.#waiting++;
     this.#schedulePoll();
     try {
-      await this.#waits.until(poll, options, onTimeout);
+      await this.waits.until(poll, options, onTimeout, waker);
     } finally {
       this.#waiting--;
     }
@@ -215,7 +216,7 @@ export class SharedStructures {
   // All waits share one timer. It is unref'd, because the waits themselves keep the process alive.
   readonly #schedulePoll = coalesced(() => {
     if (this.#waiting === 0) return;
-    this.#waits.poll();
+    this.waits.poll(true);
     this.#schedulePoll();
   }, STRUCTURE_POLL_MS);
 }

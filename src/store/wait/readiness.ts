@@ -25,12 +25,6 @@ export class Readiness {
     return this.#check(this.#segment.byRef.watch(target), target) === 0;
   }
 
-  /** Hashes the target to one of 32 bits. Each wake-up carries a mask of such bits, so unrelated waits can skip it. */
-  groupOf(target: Target): number {
-    if (typeof target !== "string") return 1 << (target.a & 31);
-    return this.#segment.core.plasmid_group_of(this.#segment.at, this.#refs.writeName(target));
-  }
-
   /** Like `watch`, for a list. Returns a code per target, which is 1 if the target is not ready. */
   watchMany(targets: readonly Target[]): Int32Array {
     if (!areRefs(targets)) return Int32Array.from(targets, target => (this.watch(target) ? 0 : 1));

@@ -16,7 +16,7 @@ import { RefHolders } from "./ref-holders.ts";
 import { SpaceQueue } from "./space-queue.ts";
 import { SpaceReuse } from "./space-reuse.ts";
 import { OVERFLOWS, RENEWS, type SpaceOptions } from "./wait-options.ts";
-import type { WaitQueue } from "./wait-queue.ts";
+import { type WaitQueue, Waker } from "./wait-queue.ts";
 
 /** If the last garbage collection was less than this long ago, try spilling to disk before collecting again. */
 const RECENT_MS = 1000;
@@ -117,7 +117,7 @@ export class SpaceReclaimer {
       this.#countServed(ticket);
       return code;
     } finally {
-      if (this.#queue.leave(ticket)) this.#pollSoon();
+      this.#leave(ticket);
     }
   }
 
@@ -194,7 +194,7 @@ export class SpaceReclaimer {
     const poll = () => {
       this.#segment.check(core.plasmid_watch_space(at));
       // The first poll runs on the caller's stack, which may still reference garbage.
-      if (polls++ === 0) this.#pollSoon();
+      if (polls++ === 0) this.#waits.pollSoon();
       else code = write();
       if (polls > 1 && this.overflow.awaitsFiles) {
         const collects = polls === 2 || now() - this.#gc.at >= SPACE_POLL_MS ? "waiter" : undefined;
@@ -244,16 +244,22 @@ export class SpaceReclaimer {
       isOnDisk = written !== undefined;
       return isOnDisk;
     };
+    const waker = new Waker();
     const poll = () => {
+      const mayFit = this.#queue.mayFit(ticket, bytes);
+      if (!mayFit && overflow === undefined) {
+        this.#queue.park(ticket, waker);
+        return false;
+      }
       // Watch before the attempt, so that no release between the two is missed.
       this.#segment.check(core.plasmid_watch_space(at));
-      if (!this.#queue.mayFit(ticket, bytes)) return overflows();
+      if (!mayFit) return overflows();
       code = queuedAttempt();
       if (!this.#queue.isFirst(ticket)) return !SpaceReclaimer.isOutOfSpace(code) || overflows();
       if (SpaceReclaimer.isOutOfSpace(code) && polls++ === 0) {
         // The current stack may still reference garbage, so defer the expensive steps to the next loop iteration.
         code = this.#gc.retry("queued", queuedAttempt, code);
-        if (SpaceReclaimer.isOutOfSpace(code)) this.#pollSoon();
+        if (SpaceReclaimer.isOutOfSpace(code)) this.#waits.pollSoon();
       } else {
         const collects = polls === 2 || now() - this.#gc.at >= SPACE_POLL_MS ? "waiter" : undefined;
         const endsWeakPins = now() - since >= SPACE_POLL_MS;
@@ -278,13 +284,13 @@ export class SpaceReclaimer {
     try {
       do {
         [isRenewed, served] = [false, this.progress];
-        await this.#waits.until(poll, options, onTimeout);
+        await this.#waits.until(poll, options, onTimeout, waker);
       } while (isRenewed);
       if (isOnDisk) this.overflow.warn(bytes);
       else this.#countServed(ticket);
       return code;
     } finally {
-      if (this.#queue.leave(ticket)) this.#pollSoon();
+      this.#leave(ticket);
     }
   }
 
@@ -314,8 +320,10 @@ export class SpaceReclaimer {
     );
   }
 
-  // Polls the waiters from a timer, where the current stack no longer keeps garbage alive.
-  readonly #pollSoon = coalesced(() => this.#waits.poll(), 0);
+  #leave(ticket: number): void {
+    if (this.#queue.leave(ticket)) this.#waits.pollSoon();
+    for (const waker of this.#queue.unpark()) this.#waits.watchAnything(waker);
+  }
 
   // All waiters share one timer. It is unref'd, because the waiters themselves keep the process alive.
   readonly #schedulePoll = coalesced(() => this.#waits.poll(), SPACE_POLL_MS);

@@ -8,7 +8,7 @@ import type { Segment } from "../../native/segment.ts";
 import { weakRef } from "../../runtime/collector/collector.ts";
 import { eventOf, type StoreEvent } from "./events.ts";
 import { signalOf } from "./wait-options.ts";
-import type { Listener, WaitQueue } from "./wait-queue.ts";
+import { type Listener, type WaitQueue, Waker } from "./wait-queue.ts";
 
 const ROWS = 64;
 const DEFAULT_BUFFER = 4096;
@@ -55,6 +55,10 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
   readonly [IDENTITY] = newIdentity();
   readonly #segment: Segment;
   readonly #waits: WaitQueue;
+  /** Wakes this object as a listener, which fills the buffer. */
+  readonly #listener = new Waker();
+  /** Wakes the calls of `next`. */
+  readonly #readers = new Waker();
   readonly #number: number;
   readonly #maxBuffered: number;
   readonly #rows = Buffer.from(new ArrayBuffer(ROWS * EventRow.size));
@@ -88,10 +92,10 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
       waiting.unlisten(self);
     };
     dropped.register(this, this.#forget, this.#handle);
-    waiting.listen(self);
+    waiting.listen(self, this.#listener);
     signal?.addEventListener("abort", onAbort, { once: true });
     if (signal?.aborted) this.#end();
-    else this.#fill();
+    else this.#refill();
   }
 
   /**
@@ -105,7 +109,8 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
    * ```
    */
   async next(): Promise<IteratorResult<StoreEvent, undefined>> {
-    while (this.#left === 0 && !this.#ended) await this.#waits.until(() => this.#poll());
+    while (this.#left === 0 && !this.#ended)
+      await this.#waits.until(() => this.#poll(), undefined, undefined, this.#readers);
     if (this.#left > 0) return { done: false, value: this.#take() };
     if (this.#error !== undefined) throw this.#error;
     return { done: true, value: undefined };
@@ -138,7 +143,9 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
   /** @internal */
   onWake(): void {
     this.#watched = false;
-    this.#segment.checkLock(this.#fill());
+    const code = this.#fill();
+    if (this.#left > 0) this.#waits.wake(this.#readers);
+    this.#segment.checkLock(code);
   }
 
   /** @internal */
@@ -152,7 +159,7 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
   }
 
   #poll(): boolean {
-    if (this.#left === 0) this.#segment.checkLock(this.#fill());
+    if (this.#left === 0 && !this.#watched) this.#segment.checkLock(this.#refill());
     return this.#left > 0 || this.#ended;
   }
 
@@ -163,8 +170,14 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
       this.#at = 0;
     }
     // Refill the buffer once it is half empty, because the store overwrites events that are fetched too late.
-    if (!this.#watched && this.#left <= this.#maxBuffered / 2) this.#fill();
+    if (!this.#watched && this.#left <= this.#maxBuffered / 2) this.#refill();
     return event;
+  }
+
+  // Like `#fill`, outside of `onWake`. The core does not know then that the wake-up is for the listener.
+  #refill(): number {
+    this.#waits.watchAnything(this.#listener);
+    return this.#fill();
   }
 
   // Fetches the available events, up to the buffer's limit. Returns 0, or the code of a failed call.
@@ -193,6 +206,7 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
     dropped.unregister(this.#handle);
     this.#segment.core.plasmid_unsubscribe(this.#segment.at, this.#number);
     this.#forget();
+    this.#waits.wake(this.#readers);
   }
 }
 

@@ -3,16 +3,13 @@ import type { Governor } from "../../gc/governor.ts";
 import { Event } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { checkForReload } from "../../runtime/modules/hot-reload.ts";
-import { now, startTimeout } from "../../runtime/time/clock.ts";
 import type { WriteWarnings } from "../admin/write-warnings.ts";
 import type { Pollable } from "./poller.ts";
 import { WakeSocket, type WakeTarget } from "./wake-socket.ts";
 
 export interface WakeHandler {
-  /** Called when an awaited object may be ready. `groups` is a bit mask of the hashed names and ids that changed. */
-  poll(groups: number): void;
-  /** Minimum delay between polls. */
-  readonly pauseMs: number;
+  /** Called when something that is awaited may have changed. */
+  poll(): void;
   /** Called when the store is destroyed. */
   destroyed(): void;
   /** Called when this thread can no longer be woken. */
@@ -30,9 +27,6 @@ export class WakeLoop implements WakeTarget, Pollable {
   #holds = 0;
   #listeners = 0;
   #closed = false;
-  /** Earliest time for the next poll; 0 if there is no delay. */
-  #nextPollAt = 0;
-  #pollScheduled = false;
   #error: PlasmidError | undefined;
   /** The number of wake-ups of this process at the last `poll`. */
   #wakeCount = 0;
@@ -113,22 +107,15 @@ export class WakeLoop implements WakeTarget, Pollable {
     if ((events & Event.COLLECTABLE) !== 0) this.#gc.pollSoon();
     if ((events & Event.STRAY) !== 0) this.#warnings.flushAll();
     if ((events & Event.DESTROYED) !== 0) this.#handler.destroyed();
-    if ((events & Event.WAKE) === 0 || this.#pollScheduled) return;
-    const pause = this.#nextPollAt - (this.#nextPollAt === 0 ? 0 : now());
-    this.#pollScheduled = pause > 0;
-    if (this.#pollScheduled) startTimeout(() => this.#poll(), pause);
-    else this.#poll();
+    if ((events & Event.WAKE) !== 0) this.#poll();
   }
 
   #poll(): void {
-    this.#pollScheduled = false;
     if (this.#closed) return;
     // Old code must not get the event, and Bun 1.5 may not run timers once a reload has thrown.
     checkForReload();
-    this.#handler.poll(this.segment.core.plasmid_woken(this.segment.at));
+    this.#handler.poll();
     this.segment.core.plasmid_lookup_done(this.segment.at);
-    const { pauseMs } = this.#handler;
-    this.#nextPollAt = pauseMs === 0 ? 0 : now() + pauseMs;
   }
 
   exiting(last: boolean): void {
