@@ -35,6 +35,7 @@ const ORDER = [
   "csv",
   "everyday",
   "pauses",
+  "crowded",
   "contention",
   "fairness",
   "two-processes",
@@ -68,6 +69,7 @@ const QUICK = [
 const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   codec: Object.keys({ ...DATA, ...NPM_DATA }),
   collections: Object.keys(DATA_SETS),
+  crowded: ["bun", "node", "all-bun", "all-node"],
   everyday: ["update", "read", "build"],
   "hand-off": ["1MiB", "6MiB", "1MiB-large-heap", "6MiB-large-heap"],
   "mapped-file": ["read", "write", "stream"],
