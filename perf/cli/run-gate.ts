@@ -7,6 +7,7 @@ import { COMPARISON } from "../history/comparison-file.ts";
 import { save } from "../run/saved.ts";
 import type { Command } from "./command.ts";
 import { PAIR_HELP, PAIR_OPTIONS } from "./comparison-options.ts";
+import { gateOnCrowds } from "./gate-crowds.ts";
 import { gateOnRelease } from "./gate-release.ts";
 import { compareIn, probesOf } from "./run-compare.ts";
 import { changeTable, countSides } from "./run-count.ts";
@@ -22,6 +23,7 @@ to run; 130 after Ctrl-C, because the remaining probes may have regressed; and 0
   --only A,B       select probes by exact name, or else by substring
   --release        what CI runs: compare only brief instruction counts, with the last release. It fails above
                    +${RELEASE_BOUNDS.total}% in all or +${RELEASE_BOUNDS.core}% in the core, unless perf/accepted.json allows more
+  --crowds         CI runs this too: count calls beside crowds of two sizes, and fail if one grows with them
   --no-count       compare only times, on a machine without valgrind
 ${PAIR_HELP}`;
 
@@ -29,8 +31,15 @@ export const gateCommand: Command = {
   about: "count and compare, with an exit code for CI",
   help: HELP,
   names: { max: 1, hint: "use --only A,B to select probes" },
-  options: { ...PAIR_OPTIONS, only: { type: "string" }, release: { type: "boolean" }, "no-count": { type: "boolean" } },
+  options: {
+    ...PAIR_OPTIONS,
+    only: { type: "string" },
+    release: { type: "boolean" },
+    crowds: { type: "boolean" },
+    "no-count": { type: "boolean" },
+  },
   async run(call) {
+    if (call.options.crowds) return await gateOnCrowds(call);
     if (call.options.release) return await gateOnRelease(call);
     const base = call.names[0] ?? (await defaultBase());
     const probes = probesOf(call);

@@ -40,3 +40,7 @@ export const BRIEF: Readonly<Record<string, number>> = {
   "decode:orders": 1,
 };
 export const BRIEF_BATCHES = 4;
+
+/** The repetitions per batch of each call in a crowded store, and the number of batches. */
+export const CROWD_TIMES = 8;
+export const CROWD_BATCHES = 3;

@@ -1,7 +1,8 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Side } from "../compare/pair.ts";
-import { BRIEF, BRIEF_BATCHES, COUNTED } from "./counted.ts";
+import { BRIEF, BRIEF_BATCHES, COUNTED, CROWD_BATCHES, CROWD_TIMES } from "./counted.ts";
+import { CROWD_CALLS } from "./crowd-calls.ts";
 import { type Profile, parseProfile } from "./profile.ts";
 
 /** Instructions executed per repetition of a probe: in the whole process, in the C core, and per C function. */
@@ -25,6 +26,8 @@ const REPEATABLE = {
 const TIMEOUT_MS = 900_000;
 const WORKER = join(import.meta.dir, "worker.ts");
 const BRIEF_WORKER = join(import.meta.dir, "brief-worker.ts");
+const CROWD_WORKER = join(import.meta.dir, "crowd-worker.ts");
+const NOTHING: Profile = { total: 0, functions: new Map() };
 
 /** Counts N and 2N repetitions of a probe in one process. The difference cancels the fixed costs. */
 export async function count(probe: string, side: Side, directory: string, signal?: AbortSignal): Promise<Count> {
@@ -74,10 +77,32 @@ export async function countBriefly(
     env: { BUN_JSC_useDFGJIT: "0" },
   };
   const batches = await underCallgrind(job, side, directory, signal);
-  const nothing: Profile = { total: 0, functions: new Map() };
   return probes.map(probe =>
-    typical(batches.splice(0, BRIEF_BATCHES).map(batch => countOf(probe, BRIEF[probe]!, nothing, batch))),
+    typical(batches.splice(0, BRIEF_BATCHES).map(batch => countOf(probe, BRIEF[probe]!, NOTHING, batch))),
   );
+}
+
+/** Counts the local calls beside all countable crowds at once, each `divisor` times smaller than its counted size. */
+export async function countCrowded(
+  divisor: number,
+  side: Side,
+  directory: string,
+  signal?: AbortSignal,
+): Promise<Count[]> {
+  const calls = Object.keys(CROWD_CALLS);
+  const job: Job = {
+    what: "the crowded store",
+    worker: [CROWD_WORKER, String(divisor)],
+    files: Array.from({ length: calls.length * CROWD_BATCHES }, (_, i) => `${i + 1}-01`),
+    flags: ["--separate-threads=yes"],
+    env: { BUN_JSC_useDFGJIT: "0" },
+  };
+  const batches = await underCallgrind(job, side, directory, signal);
+  // A batch may include a collection or a periodic check, whose cost is no part of the call's.
+  return calls.map(call => {
+    const counts = batches.splice(0, CROWD_BATCHES).map(batch => countOf(call, CROWD_TIMES, NOTHING, batch));
+    return counts.sort((a, b) => a.total - b.total)[0]!;
+  });
 }
 
 /** Takes the lowest total, which has no collection. The core's count can deviate either way, so it takes the median. */

@@ -22,6 +22,12 @@ API int32_t counting_start(void) {
 }
 
 /* Writes the counts to a new profile, and goes on counting from zero. */
+API void counting_zero(void) {
+#ifdef CALLGRIND_START_INSTRUMENTATION
+	CALLGRIND_ZERO_STATS;
+#endif
+}
+
 API void counting_dump(void) {
 #ifdef CALLGRIND_START_INSTRUMENTATION
 	CALLGRIND_DUMP_STATS;

@@ -41,12 +41,12 @@ export function runAllCoreTests(preset: Preset): Promise<Outcome> {
   return runCoreGroups(preset, ["main_tests", "core_tests", "stepper_tests"]);
 }
 
-async function compareCounts(): Promise<Outcome> {
+async function compareCounts(flag: string): Promise<Outcome> {
   if (Bun.which("valgrind") === null) return { passed: 0, skipped: 1, failures: [] };
   await buildTargets("release", ["perf_counting", "perf_limits"]);
-  const { code, output } = await machine.run(2, () => run([process.execPath, "perf/cli/main.ts", "gate", "--release"]));
+  const { code, output } = await machine.run(2, () => run([process.execPath, "perf/cli/main.ts", "gate", flag]));
   if (code === 0) return { ...done, note: output };
-  return { passed: 0, failures: [{ name: "", output, rerun: "bun perf gate --release" }] };
+  return { passed: 0, failures: [{ name: "", output, rerun: `bun perf gate ${flag}` }] };
 }
 
 /** Jobs start in this order, so the stages with the longest ones come early. */
@@ -71,9 +71,13 @@ export const STAGES: readonly Stage[] = [
   },
   {
     name: "counts",
-    about: "instruction counts against the last release",
+    about: "instruction counts against the last release, and in a crowded store",
     programs: ["valgrind"],
-    run: report => report.step("counts", compareCounts),
+    run: report =>
+      Promise.all([
+        report.step("counts: release", () => compareCounts("--release")),
+        report.step("counts: crowds", () => compareCounts("--crowds")),
+      ]),
   },
   {
     name: "node",
