@@ -14,7 +14,7 @@
 
 /* Arranges for this thread to be woken when it can send or receive. A sender has row 0 if the table was full. */
 static void await_change(plasmid_store *store, const pm_channel *channel, uint32_t row, bool sends) {
-	pm_watch_party(store, channel, row == 0 ? NULL : pm_party_at(channel, row, sends));
+	pm_watch_party(store, channel, row == 0 ? NULL : pm_party_at(channel, row, sends), sends);
 	/* Also poll for dead processes: cleaning up after a dead sender or receiver may unblock this thread. */
 	if (channel->header->used != 0)
 		pm_watch_owners(store->client);

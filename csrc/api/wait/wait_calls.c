@@ -305,6 +305,8 @@ PLASMID_API int32_t plasmid_wake_fd(plasmid_store *store) {
 	r = wake_socket_of(store);
 	if (is_new)
 		pm_notify_sockets_changed(store->client);
+	/* No store may have been left to handle the last datagram of a shared socket. */
+	pm_wait_renew(store->client);
 	/* Resend a pending wake-up. An event from before this socket existed sent its datagram elsewhere or not at all. Later
 	 * events would then send none, assuming that one is already on its way. */
 	if (r >= 0 && (pm_load(&store->wake_sent) != 0 || (is_new && pm_load(&store->armed) != 0)))

@@ -46,7 +46,7 @@ typedef struct pm_watch {
 	uint32_t key;                    /* the object's slot; the hash of an unbound name */
 	uint64_t word;                   /* the object's word, or the head of the events, when the watch was made */
 	const uint32_t *woken_ms;        /* of a party or a claim, or NULL; its structure is leased, and so does not move */
-	const pm_channel_header *header; /* of a party */
+	const pm_channel_header *header; /* of a receiver */
 } pm_watch;
 
 typedef struct pm_watch_lists {
@@ -222,10 +222,12 @@ static void watch_structure(plasmid_store *store, uint32_t topic, pm_watch watch
 	add_watch(store, store->watches.session_key, KEYS + list_of(topic), watch);
 }
 
-void pm_watch_party(plasmid_store *store, const pm_channel *channel, const pm_channel_party *party) {
+void pm_watch_party(plasmid_store *store, const pm_channel *channel, const pm_channel_party *party, bool sends) {
+	/* Even in an empty channel, a sender depends on those ahead of it, for whom the room is reserved. */
+	const pm_channel_header *header = sends ? NULL : channel->header;
 	const uint32_t *woken_ms = party == NULL ? NULL : &party->woken_ms;
 	watch_structure(store, channel->slot,
-	                (pm_watch){.kind = PARTY, .key = channel->slot, .woken_ms = woken_ms, .header = channel->header});
+	                (pm_watch){.kind = PARTY, .key = channel->slot, .woken_ms = woken_ms, .header = header});
 }
 
 void pm_watch_claim(plasmid_store *store, const pm_claim_table *table, uint64_t key, const pm_claim_record *claim) {

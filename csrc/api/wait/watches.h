@@ -21,7 +21,7 @@ void pm_watch_unsealed(plasmid_store *store, uint32_t hash, const pm_entry_copy 
 
 /* These also arm the store and register it. They require the lock. A thread that has found no room in the structure's
  * table passes NULL, and is only found by the periodic checks. */
-void pm_watch_party(plasmid_store *store, const pm_channel *channel, const pm_channel_party *party);
+void pm_watch_party(plasmid_store *store, const pm_channel *channel, const pm_channel_party *party, bool sends);
 void pm_watch_claim(plasmid_store *store, const pm_claim_table *table, uint64_t key, const pm_claim_record *claim);
 void pm_watch_events(plasmid_store *store);
 
