@@ -11,6 +11,7 @@ export const FILES: ExceptedFiles = {
   "spec/codec/automatic/class-state.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/copies.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/defaults.spec.ts": "it starts both runtimes itself",
+  "spec/codec/automatic/load-order.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/modules.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/pools.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/stability.spec.ts": "it starts both runtimes itself",

@@ -28,8 +28,10 @@ const indexed = new Map<LoadedModule, unknown>();
 
 /** The modules that the index still lacks: the application's own, then the installed ones. */
 const pending = { own: new Set<LoadedModule>(), installed: new Set<LoadedModule>() };
-/** What a pending module exported when it was found to have no constants. */
-const withoutConstants = new Map<LoadedModule, unknown>();
+/** What a pending module exported when it was found to be ordinary; see `isOrdinary`. */
+const ordinary = new Map<LoadedModule, unknown>();
+/** The functions for which no pending module matters. */
+let found = new WeakSet<object>();
 
 const pendingWith = ({ isInstalled }: LoadedModule): Set<LoadedModule> =>
   isInstalled ? pending.installed : pending.own;
@@ -40,11 +42,13 @@ export function updateIndex(isOptional: boolean): void {
   for (const module of modules) {
     // Installed packages are many, and are not edited while a program runs.
     if (indexed.has(module) && (module.isInstalled || indexed.get(module) === currentExports(module.key))) continue;
+    if (pendingWith(module).has(module) && ordinary.get(module) === currentExports(module.key)) continue;
     pendingWith(module).add(module);
+    found = new WeakSet();
   }
 }
 
-/** Returns the places where a value is exported. If a module declares it, those that export it again may be missing. */
+/** Returns the places where a value is exported. Those that cannot affect its name may be missing. */
 export function sitesOf(value: object): readonly Site[] {
   if (pending.own.size + pending.installed.size > 0 && !findOrigin(value)) indexAll();
   return sites.get(value) ?? [];
@@ -59,13 +63,7 @@ export function functionsWith(prototype: object): readonly Callable[] {
 export function constantsWith(prototype: object): readonly object[] {
   const type = memberOf(prototype, "constructor");
   const isOwn = isObject(type) && sites.get(type)?.every(({ module }) => !module.isInstalled);
-  for (const module of isOwn ? pending.own : allPending()) {
-    const known = withoutConstants.get(module);
-    if (known !== undefined && (module.isInstalled || known === currentExports(module.key))) continue;
-    const { state } = module;
-    if (state === undefined || !state.isComplete || mayExportConstant(state.exports)) index(module);
-    else withoutConstants.set(module, state.exports);
-  }
+  for (const module of isOwn ? pending.own : allPending()) if (!isOrdinary(module)) index(module);
   return constants.get(prototype) ?? [];
 }
 
@@ -79,41 +77,54 @@ function indexAll(): void {
 
 function index(module: LoadedModule): void {
   pendingWith(module).delete(module);
-  withoutConstants.delete(module);
+  ordinary.delete(module);
   const { state } = module;
   if (state !== undefined && addModule(module, state.exports) && state.isComplete) indexed.set(module, state.exports);
 }
 
-/** Indexes the module that declares a value, or all modules of its library, and returns whether that was enough to name it. */
+/**
+ * Indexes the modules that export a function, and returns whether one of them declares it. It looks no further than the
+ * application's modules if one of those does, but at all of them, so that the order of loading does not affect the name.
+ */
 function findOrigin(value: object): boolean {
   // `constantsWith` has indexed every module that exports it.
   if (typeof value !== "function") return sites.has(value);
+  if (found.has(value)) return true;
   const name = memberOf(value, "name");
   if (typeof name !== "string" || !IDENTIFIER.test(name)) return false;
-  // An index file usually exports what others declare, and loses a tie.
-  const isOrigin = ({ module, path }: Site) =>
-    !path.includes(".") && (module.package.isLibrary || !module.isIndex) && declares(module.text(), name);
-  const indexOrigin = (): boolean => {
-    const origin = sites.get(value)?.find(isOrigin)?.module;
-    if (origin?.package.isLibrary)
-      for (const module of modulesOf(origin.packageName)) if (pendingWith(module).has(module)) index(module);
-    return origin !== undefined;
-  };
-  if (indexOrigin()) return true;
-  for (const module of allPending()) {
-    const exports = module.state?.exports;
-    if (exports !== value && !hasMember(exports, name, value) && !hasMember(exports, "default", value)) continue;
-    index(module);
-    if (indexOrigin()) return true;
+  for (const isInstalled of [false, true]) {
+    for (const module of isInstalled ? pending.installed : pending.own)
+      if (!isOrdinary(module) || hasExport(ordinary.get(module), name, value)) index(module);
+    const known = [...(sites.get(value) ?? [])];
+    const isOrigin = ({ module, path }: Site) =>
+      (path === name || path === "default") && (isInstalled || !module.isInstalled) && declares(module.text(), name);
+    if (!known.some(isOrigin) || (!isInstalled && known.some(({ module }) => module.isInstalled))) continue;
+    // An entry of a library may export it inside a namespace.
+    for (const library of new Set(
+      known.filter(({ module }) => module.package.isLibrary).map(site => site.module.packageName),
+    ))
+      for (const module of modulesOf(library)) if (pendingWith(module).has(module)) index(module);
+    found.add(value);
+    return true;
   }
   return false;
 }
 
-function hasMember(exports: unknown, key: string, value: object): boolean {
+/** Whether a module has no constants, and exports each function under its own name or as the default. */
+function isOrdinary(module: LoadedModule): boolean {
+  const known = ordinary.get(module);
+  if (known !== undefined && (module.isInstalled || known === currentExports(module.key))) return true;
+  const { state } = module;
+  if (state === undefined || !state.isComplete || mayHaveConstantOrAlias(state.exports)) return false;
+  ordinary.set(module, state.exports);
+  return true;
+}
+
+function hasExport(exports: unknown, name: string, value: object): boolean {
   try {
-    return memberOf(exports, key) === value;
+    return exports === value || memberOf(exports, name) === value || memberOf(exports, "default") === value;
   } catch {
-    return false;
+    return true;
   }
 }
 
@@ -123,14 +134,15 @@ function isInstance(value: object): boolean {
   return prototype !== null && prototype !== Object.prototype && !Array.isArray(value);
 }
 
-/** A quick test that is true at least whenever `addModule` would find a constant. */
-function mayExportConstant(exports: unknown): boolean {
+/** A quick test that is true at least whenever `addModule` would find a constant, or a function under another name. */
+function mayHaveConstantOrAlias(exports: unknown): boolean {
   const isNamespace = isModuleNamespaceObject(exports);
   try {
     for (const key of isNamespace ? Object.keys(exports as object) : keysOf(exports)) {
       const value = isNamespace ? (exports as Record<string, unknown>)[key] : memberOf(exports, key);
       if (!isObject(value) || value === exports) continue;
       if (typeof value === "object" && (key === "default" || isInstance(value))) return true;
+      if (typeof value === "function" && key !== "default" && memberOf(value, "name") !== key) return true;
       if (key === "default" && keysOf(value).some(inner => !FUNCTION_KEYS.has(inner))) return true;
       if (isProxy(value) || Array.isArray(value)) continue;
       for (const inner of Object.getOwnPropertyNames(value)) {
