@@ -96,6 +96,16 @@ test("the hand-over of a lock does not poll idle subscriptions, which still get 
   for (const { value } of await Promise.all(events)) expect(value).toMatchObject({ kind: "seal", name: "last" });
 });
 
+test("ready resolves if the value was read, although its name is unbound again before the next poll", async () => {
+  const store = freshStore();
+  const current = store.current("name");
+  const { ready } = current;
+  const ref = store.put(1, { name: "name" });
+  expect(current.value).toBe(1);
+  store.free(ref);
+  expect((await ready).value).toBe(1);
+});
+
 test("stats counts the handles of all Stores of a process, also after one of them is closed", () => {
   const [store, other] = openPair();
   const [refs, others] = [store, other].map(one => Array.from({ length: 1000 }, (_, i) => one.put(i)));

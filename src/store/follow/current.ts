@@ -114,7 +114,7 @@ export class Current<T = unknown> implements Listener {
    * FreedError if it was freed and a caller has transferred one of its arrays.
    */
   get value(): T | undefined {
-    if (this.#byRef.isBound(this.#kept) !== 1 || this.#unread !== undefined) this.#refresh();
+    if (this.#byRef.isBound(this.#kept) !== 1 || this.#unread !== undefined) this.#update();
     if (this.#shared.arrays?.isBroken) this.#shared = this.#reader.share(this.#kept);
     return this.#shared.value as T;
   }
@@ -157,6 +157,13 @@ export class Current<T = unknown> implements Listener {
     this.#forget();
     this.#keep(NO_REF, NO_VALUE);
     this.#versions.repeat();
+  }
+
+  #update(): void {
+    const hadNone = this.#kept === NO_REF;
+    this.#refresh();
+    // `ready` would see no change if the name is unbound again before its next poll.
+    if (hadNone && this.#kept !== NO_REF) this.#components.waits.wake(this.#versions.waker);
   }
 
   // Reads the latest version if it is new, and requests a wake-up for the next one. With `isLazy`, only leases it.
