@@ -121,7 +121,8 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   }
 
   /**
-   * Destroys a channel and its messages for all processes. Returns false if it does not exist.
+   * Destroys a channel and its messages for all processes. Returns false if it does not exist. A loop over it
+   * either finishes or throws ChannelEndedError. To avoid that error, call `end` and await the loops first.
    *
    * @throws BadNameError
    * @example `Channel.destroy(store, "jobs");`
