@@ -3,7 +3,6 @@
 
 #include "api/cluster/server.h"
 #include "api/store.h"
-#include "base/racy.h"
 #include "api/wait/watches.h"
 #include "object/holders/holder_bits.h"
 #include "object/lifecycle/lifecycle.h"
@@ -175,14 +174,6 @@ static bool is_local_promise(const pm_client *client, const pm_entry_copy *objec
 	const pm_promise *promise = &client->promises[object->slot];
 	return pm_promise_intact(client, object->slot) && pm_load_relaxed(&promise->node) == 0 &&
 	       pm_load_relaxed(&promise->failure) == 0 && pm_entry_copy_valid(client, object);
-}
-
-PM_RACY bool pm_promise_needs_waiter(const pm_client *client, uint32_t slot) {
-	const pm_promise *promise = &client->promises[slot];
-	if (promise->failure != 0)
-		return true;
-	return promise->node != 0 && pm_state_of(pm_entry_at(client, slot)) == PLASMID_PROMISED &&
-	       (promise->priority < 2 || promise->server != client->super->servers || pm_restart_overdue(client));
 }
 
 int32_t pm_promise_await(pm_client *client, const pm_entry_copy *object, const uint32_t id[4], uint64_t timeout_ns) {

@@ -9,9 +9,6 @@
  * should look the object up again, LOCK_TIMEOUT, or the error that prevents delivery. */
 int32_t pm_promise_await(pm_client *client, const pm_entry_copy *object, const uint32_t id[4], uint64_t timeout_ns);
 
-/* Returns true if pm_promise_await would now report a failure or make a request. Lock-free. */
-bool pm_promise_needs_waiter(const pm_client *client, uint32_t slot);
-
 /* Fills a row for a promised object. Requires the lock. */
 void pm_promise_describe(const pm_client *client, uint32_t slot, plasmid_remote *row);
 

@@ -2,13 +2,13 @@
 
 #include <stdlib.h>
 
-#include "api/cluster/promise.h"
 #include "api/store.h"
 #include "base/racy.h"
 #include "object/structures/session.h"
 #include "object/table/name_index.h"
 #include "process/notifier.h"
 #include "segment/client/registry.h"
+#include "segment/wait/restart.h"
 #include "segment/wait/waiters.h"
 
 #define KEYS (PM_WAKE_GROUPS * PM_WAKE_COLUMNS)
@@ -253,6 +253,15 @@ void pm_watch_anything(plasmid_store *store) {
 
 /* ---- checking watches ---------------------------------------------------------------------------------- */
 
+/* Whether pm_promise_await (api/cluster/promise.h) would now report a failure or make a request. */
+PM_RACY static bool promise_needs_waiter(const pm_client *client, uint32_t slot) {
+	const pm_promise *promise = &client->promises[slot];
+	if (promise->failure != 0)
+		return true;
+	return promise->node != 0 && pm_state_of(pm_entry_at(client, slot)) == PLASMID_PROMISED &&
+	       (promise->priority < 2 || promise->server != client->super->servers || pm_restart_overdue(client));
+}
+
 PM_RACY static bool has_changed(const pm_client *client, const pm_watch *watch) {
 	if (watch->kind == UNBOUND_NAME)
 		return !pm_index_lacks(client, watch->key);
@@ -263,7 +272,7 @@ PM_RACY static bool has_changed(const pm_client *client, const pm_watch *watch) 
 	case BOUND_NAME:
 		return pm_load(&entry->name_bytes) == 0 || pm_load_relaxed(&entry->name_next) == PM_NAME_WITHDRAWN;
 	case UNSEALED:
-		return pm_word_batched(watch->word) || (entry->promised && pm_promise_needs_waiter(client, watch->key));
+		return pm_word_batched(watch->word) || (entry->promised && promise_needs_waiter(client, watch->key));
 	default:
 		return watch->woken_ms != NULL && pm_load(watch->woken_ms) != 0;
 	}
