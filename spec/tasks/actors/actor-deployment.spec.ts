@@ -98,7 +98,8 @@ test("a detached actor is shown as outdated from an edit of its sources until it
   expect(await listed()).toMatchObject({ name: "greeter", isOutdated: true });
 
   process.kill((await listed()).pid, "SIGKILL");
-  await until(async () => (await listed()).restarts === 1);
+  // The restart is counted before the new process has loaded its code.
+  await until(() => listed().then(({ restarts, state }) => restarts === 1 && state === "running"));
   expect(await run("1")).toEqual(["new", false, 0]);
 }, 60_000);
 
