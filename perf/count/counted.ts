@@ -41,6 +41,9 @@ export const BRIEF: Readonly<Record<string, number>> = {
 };
 export const BRIEF_BATCHES = 4;
 
-/** The repetitions per batch of each call in a crowded store, and the number of batches. */
-export const CROWD_TIMES = 8;
-export const CROWD_BATCHES = 3;
+/**
+ * The repetitions per batch of each call in a crowded store, and the number of batches. They are short, because the
+ * notifier thread has all watches compared up to ten times a second, whatever the speed of the calls.
+ */
+export const CROWD_TIMES = 2;
+export const CROWD_BATCHES = 8;

@@ -95,10 +95,11 @@ export async function countCrowded(
     worker: [CROWD_WORKER, String(divisor)],
     files: Array.from({ length: calls.length * CROWD_BATCHES }, (_, i) => `${i + 1}-01`),
     flags: ["--separate-threads=yes"],
-    env: { BUN_JSC_useDFGJIT: "0" },
+    // A collection would discard compiled code by its age, and sweep a larger heap later.
+    env: { BUN_JSC_useDFGJIT: "0", BUN_JSC_useGC: "0" },
   };
   const batches = await underCallgrind(job, side, directory, signal);
-  // A batch may include a collection or a periodic check, whose cost is no part of the call's.
+  // The cheapest batch has none of the steps that the clock triggers.
   return calls.map(call => {
     const counts = batches.splice(0, CROWD_BATCHES).map(batch => countOf(call, CROWD_TIMES, NOTHING, batch));
     return counts.sort((a, b) => a.total - b.total)[0]!;

@@ -2,6 +2,7 @@
  * `bun perf/count/crowd-worker.ts DIVISOR`: fills one store with all countable crowds, each that many times smaller than
  * its counted size. Then it has Callgrind write a profile for each batch of each call.
  */
+import "./no-timers.ts";
 import { dlopen } from "bun:ffi";
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
@@ -19,7 +20,7 @@ const { symbols } = dlopen(join(buildDirectory, "libperf_counting.so"), {
   counting_zero: { args: [], returns: "void" },
   counting_dump: { args: [], returns: "void" },
 });
-const WARM_UPS = 16;
+const WARM_UPS = 48;
 
 const [name, directory] = [randomUUID(), process.env.PLASMID_PERF_FOLDER!];
 // How long a thread polls depends on the clock.
@@ -38,15 +39,13 @@ for (const prepare of Object.values(CROWD_CALLS)) calls.push(await prepare(scene
 
 let number = 0;
 async function batch(call: Call): Promise<void> {
-  // Run the timers that have become due, such as the periodic check of the waiters.
+  // Handle the wake-ups that the previous batch has left.
   await Bun.sleep(1);
   symbols.counting_zero();
   for (let i = 0; i < CROWD_TIMES; i++) await call(number++);
 }
 
 for (const call of calls) for (let i = 0; i < WARM_UPS; i++) await batch(call);
-// How many views of the warm-up are left would differ from run to run.
-Bun.gc(true);
 if (symbols.counting_start() !== 0) throw new Error("not running under Callgrind");
 for (const call of calls) {
   for (let i = 0; i < CROWD_BATCHES; i++) {
