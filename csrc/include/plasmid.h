@@ -278,8 +278,12 @@ enum plasmid_item_flag {
 	PLASMID_ITEM_RAW = 32,       /* plasmid_create only: the caller writes the payload itself */
 	PLASMID_ITEM_TRANSIENT = 64, /* remove the unnamed object once nothing retains it, instead of making it evictable */
 	PLASMID_ITEM_ON_DISK =
-			128 /* use a dedicated file, whatever the size, if the store spills or plasmid_overflow has prepared it */
+			128, /* use a dedicated file, whatever the size, if the store spills or plasmid_overflow has prepared it */
+	PLASMID_ITEM_UNSHARED = 256 /* mark the large, unnamed object for plasmid_unreachable */
 };
+
+/* The high half of the last word of every id that was created with PLASMID_ITEM_UNSHARED. */
+#define PLASMID_UNSHARED_ID_TAG 0x5a7eu
 
 /* Set in the slot of one of an item's references: if that object has been freed, or lost in this store, the new object
  * keeps the ref without retaining anything, and the put succeeds. Slot 0 with this bit is a ref that was dead already. */
@@ -923,9 +927,13 @@ PLASMID_API int32_t plasmid_await_resident(plasmid_store *store, uint64_t bytes,
  * Lock-free. */
 PLASMID_API int32_t plasmid_event_count(plasmid_store *store);
 
-/* For an object whose id the caller has told nobody. Returns 0 while it is retained or unsealed. Otherwise returns 1,
+/* Records that the id of an object with PLASMID_ITEM_UNSHARED may outlast its holders. It applies to whichever store of
+ * this process has the object. Call it before the id is passed on. Lock-free. */
+PLASMID_API int32_t plasmid_share_id(uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
+
+/* For an object that was created with PLASMID_ITEM_UNSHARED. Returns 0 while it is retained or unsealed. Otherwise returns 1,
  * after removing it if `removes` is set. `events` is plasmid_event_count from before its creation. Brief. Errors: FREED,
- * LOST; INVALID: it is not in memory, or others may know it through a name, an event or the server. */
+ * LOST; INVALID: it is not in memory, or others may know it through plasmid_share_id, an event or the server. */
 PLASMID_API int32_t plasmid_unreachable(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                         uint32_t d, int32_t events, uint32_t removes);
 

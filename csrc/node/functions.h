@@ -125,6 +125,7 @@
 	ROW(plasmid_capacity_mib, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_collectable_changes, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_event_count, 1, i32, (ARGUMENT(ptr, 0))) \
+	ROW(plasmid_share_id, 5, i32, (ARGUMENT(i32, 0), ARGUMENT(i32, 1), ARGUMENT(i32, 2), ARGUMENT(i32, 3), ARGUMENT(i32, 4))) \
 	ROW(plasmid_unreachable, 8, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1), ARGUMENT(i32, 2), ARGUMENT(i32, 3), ARGUMENT(i32, 4), ARGUMENT(i32, 5), ARGUMENT(i32, 6), ARGUMENT(u32, 7))) \
 	ROW(plasmid_await_resident, 3, i32, (ARGUMENT(ptr, 0), ARGUMENT(u64, 1), ARGUMENT(u32, 2))) \
 	ROW(plasmid_collection_asked, 1, i32, (ARGUMENT(ptr, 0))) \

@@ -11,6 +11,7 @@ import {
   type GcMode,
   type Generation,
   GROWTH,
+  type Held,
   MIN_LARGE_BYTES,
   type Situation,
 } from "./policy.ts";
@@ -110,18 +111,15 @@ export class Governor {
     return result;
   }
 
-  /** Collects dropped refs until `isEnough`, as a put that waits would. Returns whether any collection ran. */
-  collectRefs(isEnough: () => boolean, allowsFull: boolean): boolean {
+  /** Collects dropped refs, and returns whether it did. Given what has survived young collections, it runs a full one. */
+  collectRefs(survivors?: Pick<Held, "bytes" | Generation>): boolean {
     if (this.mode !== "auto") return false;
     // A loop that never yields would otherwise need a full collection for the views that it has read.
     if (GUARDS_IO) releaseKeptObjects();
-    let hasRun = false;
-    for (const generation of GENERATIONS) {
-      if (!this.#collectIfDue(generation, "waiter", {})) break;
-      hasRun = true;
-      this.#segment.core.plasmid_drain(this.#segment.at);
-      if (isEnough() || !allowsFull) break;
-    }
+    const hasRun = survivors
+      ? this.#collectIfDue("full", "write", { held: { ...survivors, capacity: this.#capacity, budget: this.budget } })
+      : this.#collectIfDue("young", "waiter", {});
+    if (hasRun) this.#segment.core.plasmid_drain(this.#segment.at);
     return hasRun;
   }
 

@@ -45,7 +45,11 @@ export const ItemFlag = {
   RAW: 32,
   TRANSIENT: 64,
   ON_DISK: 128,
+  UNSHARED: 256,
 } as const;
+
+/** `PLASMID_UNSHARED_ID_TAG` in plasmid.h. */
+export const UNSHARED_ID_TAG = 0x5a7e;
 
 /** `PLASMID_SLOT_MAY_BE_DEAD` in plasmid.h. */
 export const SLOT_MAY_BE_DEAD = 0x80000000;

@@ -26,7 +26,8 @@ export function writeRef(words: Int32Array | Uint32Array | number[], at: number,
   copyWords(words, at, ref);
 }
 
-function copyWords(words: Int32Array | Uint32Array | number[], at: number, ref: RefId): void {
+/** Like `writeRef`, for a call that passes the id to nobody. */
+export function copyWords(words: Int32Array | Uint32Array | number[], at: number, ref: RefId): void {
   words[at] = ref.slot;
   words[at + 1] = ref.a;
   words[at + 2] = ref.b;

@@ -137,6 +137,7 @@ export const SIGNATURES = {
   plasmid_capacity_mib: { args: ["ptr"], returns: "i32" },
   plasmid_collectable_changes: { args: ["ptr"], returns: "i32" },
   plasmid_event_count: { args: ["ptr"], returns: "i32" },
+  plasmid_share_id: { args: [...id], returns: "i32" },
   plasmid_unreachable: { args: ["ptr", ...id, "i32", "u32"], returns: "i32" },
   plasmid_await_resident: { args: ["ptr", "u64", "u32"], returns: "i32" },
   plasmid_collection_asked: { args: ["ptr"], returns: "i32" },

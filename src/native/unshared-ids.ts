@@ -1,28 +1,25 @@
-// The ids of large objects that only their own refs know. Every function that passes an id on must call `shareId`.
+// The core marks a large object whose id only refs know, in any process: see csrc/object/holders/unshared.h. Every
+// function that passes an id on must call `shareId`.
 
 import { keptAcrossReloads } from "../runtime/modules/hot-reload.ts";
+import { UNSHARED_ID_TAG } from "./code.ts";
 
 interface Id {
+  readonly slot: number;
   readonly a: number;
+  readonly b: number;
+  readonly c: number;
+  readonly d: number;
 }
 
-/** Beyond this, the oldest id counts as shared, because the ids of a closed store are never removed. */
-const MAX_IDS = 1 << 15;
-
-/** By the first word. If two ids have the same, the older one counts as shared, which is safe. */
-const unshared = keptAcrossReloads("unshared ids", () => new Map<number, Id>());
-
-export function addUnsharedId(id: Id): void {
-  if (unshared.size >= MAX_IDS) unshared.delete(unshared.keys().next().value!);
-  unshared.set(id.a, id);
+interface Core {
+  plasmid_share_id(slot: number, a: number, b: number, c: number, d: number): number;
 }
 
-/** Takes the object that was passed to `addUnsharedId`. */
-export function isUnsharedId(id: Id): boolean {
-  return unshared.get(id.a) === id;
-}
+/** Set once this thread has opened a store. A program that only parses refs must not load one. */
+export const sharing = keptAcrossReloads("sharing", (): { core?: Core } => ({}));
 
 /** Records that an id leaves its ref, so that it may outlast the object's holders. */
 export function shareId(id: Id): void {
-  if (unshared.size !== 0) unshared.delete(id.a);
+  if (id.d >>> 16 === UNSHARED_ID_TAG) sharing.core?.plasmid_share_id(id.slot, id.a, id.b, id.c, id.d);
 }

@@ -1,7 +1,7 @@
 import { EncodeError } from "../codec/wire/errors.ts";
 import { ItemFlag, SLOT_MAY_BE_DEAD } from "../native/code.ts";
 import { Exchange, Item, Span, setU64, u64 } from "../native/layout.ts";
-import { packRefs, REF_WORDS } from "../native/ref-id.ts";
+import { packRefs, packRefsToRead, REF_WORDS } from "../native/ref-id.ts";
 import { symbols } from "../native/symbols.ts";
 import { type Pointer, ptr } from "../runtime/core/ffi.ts";
 import type { ObjectRef, RefHome } from "./ref.ts";
@@ -36,6 +36,8 @@ export interface EncodedObject extends EncodedValue {
   name?: Uint8Array;
   /** Bits of `ItemFlag`. */
   flags: number;
+  /** Only the workers of a local pool read it. They call `shareId` themselves, so the ids of its refs are not shared yet. */
+  isForLocalPool?: true;
 }
 
 /** Returns the approximate payload size in bytes. */
@@ -94,7 +96,7 @@ export class Items {
       words[(at + Item.bufferCount) >> 2] = spans.length / (Span.size / 4);
     }
     if (object.references.length > 0) {
-      this.#point(words, at + Item.references, packContained(object.references));
+      this.#point(words, at + Item.references, packContained(object));
       words[(at + Item.referenceCount) >> 2] = object.references.length;
     }
     if (object.name !== undefined) {
@@ -158,8 +160,8 @@ export class Items {
   }
 }
 
-function packContained(refs: readonly ObjectRef[]): Int32Array {
-  const words = packRefs(refs);
+function packContained({ references: refs, isForLocalPool }: EncodedObject): Int32Array {
+  const words = isForLocalPool ? packRefsToRead(refs) : packRefs(refs);
   for (let i = 0; i < refs.length; i++) {
     const { slot, mayBeDead, watcher } = refs[i]!;
     watcher?.onUse();

@@ -381,7 +381,7 @@ function unboundCopyOf(ref: ObjectRef): ObjectRef {
 }
 
 /** The id as 32 hexadecimal digits. */
-export function idText(id: Omit<RefId, "slot">): string {
+export function idText(id: RefId): string {
   const { a, b, c, d } = id;
   shareId(id);
   idWords.setInt32(0, a);

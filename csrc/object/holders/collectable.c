@@ -1,6 +1,7 @@
 #include "object/holders/collectable.h"
 
 #include "base/racy.h"
+#include "object/holders/unshared.h"
 #include "segment/layout/entry.h"
 #include "segment/lock/lock.h"
 
@@ -47,10 +48,16 @@ static bool has_stopped_holder(const pm_client *client, uint32_t slot, client_st
 	return false;
 }
 
-PM_RACY static uint32_t collectable_granules(const pm_entry *entry) {
+/* The creator of an unshared object removes it once the others have collected their views. It collects its own itself. */
+PM_RACY static bool ends_with_holders(const pm_client *client, const pm_entry *entry) {
+	return pm_entry_transient(entry) ||
+	       (pm_is_unshared(entry) && pm_word_creator(pm_load(&entry->word)) != client->slot + 1);
+}
+
+PM_RACY static uint32_t collectable_granules(const pm_client *client, const pm_entry *entry) {
 	uint32_t state = pm_state_of(entry), granules = entry->granules;
 	bool collectable = state == PLASMID_SEALED
-	                       ? pm_entry_transient(entry) && !pm_entry_pinned(entry) && entry->contained == 0
+	                       ? ends_with_holders(client, entry) && !pm_entry_pinned(entry) && entry->contained == 0
 	                       : is_removed(state) && entry->node != 0;
 	return collectable && granules >= PM_COLLECTABLE_GRANULES ? granules : 0;
 }
@@ -60,7 +67,8 @@ PM_RACY static void sweep(pm_client *client, uint32_t used, uint32_t count) {
 	uint32_t slot = pm_load_relaxed(&client->held.large_sweep);
 	for (uint32_t i = 0; i < count && i < used; i++) {
 		slot = slot < used ? slot + 1 : 1;
-		if (is_held_by(client, slot, (pm_holder_filter){.others = true}) && collectable_granules(pm_entry_at(client, slot)))
+		if (is_held_by(client, slot, (pm_holder_filter){.others = true}) &&
+		    collectable_granules(client, pm_entry_at(client, slot)))
 			pm_large_set_add(client, slot);
 	}
 	pm_store_relaxed(&client->held.large_sweep, slot);
@@ -70,7 +78,7 @@ PM_RACY static bool belongs_in_set(const pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	if (pm_state_of(entry) == PLASMID_ABSENT || !pm_may_be_large(entry))
 		return false;
-	return is_held_by(client, slot, (pm_holder_filter){.own = true}) || collectable_granules(entry) != 0;
+	return is_held_by(client, slot, (pm_holder_filter){.own = true}) || collectable_granules(client, entry) != 0;
 }
 
 /* Returns the granules of a member that passes the filter. Removes it from the set if it no longer belongs there. */
@@ -82,7 +90,7 @@ PM_RACY static uint32_t visit(pm_client *client, uint32_t slot, pm_holder_filter
 			return 0;
 		pm_large_set_add(client, slot);
 	}
-	const uint32_t granules = collectable_granules(pm_entry_at(client, slot));
+	const uint32_t granules = collectable_granules(client, pm_entry_at(client, slot));
 	const bool counts = granules != 0 && is_held_by(client, slot, filter);
 	return counts && !(filter.skips_stopped && has_stopped_holder(client, slot, states)) ? granules : 0;
 }

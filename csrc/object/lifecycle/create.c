@@ -11,6 +11,7 @@
 #include "object/lifecycle/lifecycle.h"
 #include "object/table/payload_sum.h"
 #include "object/lifecycle/promise.h"
+#include "object/holders/unshared.h"
 #include "object/holders/holder_bits.h"
 #include "object/table/name_index.h"
 #include "segment/lock/lock.h"
@@ -47,6 +48,8 @@ static inline __attribute__((always_inline)) void fill(pm_client *client, uint32
 	if (!promised) {
 		uint32_t id[4];
 		pm_id_generate(client, id);
+		if (__builtin_expect((item->flags & PLASMID_ITEM_UNSHARED) != 0, 0))
+			pm_unshared_set(entry, id);
 		for (int i = 0; i < 4; i++)
 			pm_store_relaxed(&entry->id[i], id[i]);
 		entry->pins = (item->flags & PLASMID_ITEM_PIN) != 0;

@@ -40,6 +40,14 @@ test.each<[string, (store: Store) => unknown]>([
   expect(store.stats().committed).toBeLessThan(128 * MIB);
 });
 
+test.each([1, 16])("refs of %d MiB that young collections have promoted do not pile up", async mib => {
+  const store = freshStore({ capacity: "1GiB" });
+  const value = new Uint8Array(mib * MIB);
+  for (let written = 0; written < 800; written += mib)
+    await (mib === 1 ? store.get(store.put(value)) : store.put(value));
+  expect(store.stats().committed).toBeLessThanOrEqual(200 * MIB);
+});
+
 test("disposed refs need no collection, and their objects are lost", () => {
   const store = freshStore({ capacity: CAPACITY, gc: "never" });
   const first = store.put(frame);

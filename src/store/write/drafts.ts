@@ -13,6 +13,7 @@ import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
 import { PUT_ASYNC_TIMEOUT_MS } from "../timeouts.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
+import { UnreachableObjects } from "../wait/unreachable-objects.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import { Draft, type DraftHome, type View, type ViewFactory, type Views } from "./draft.ts";
 import { flagsOf, nameOf } from "./put-options.ts";
@@ -63,7 +64,7 @@ export class Drafts implements DraftHome {
     this.#gc.serveRequest();
     const bytes = this.#viewBytes(type, length);
     this.#reclaimer.reuse.collectAndWait(bytes);
-    const flags = flagsOf(options) | (zero ? ItemFlag.ZERO : 0);
+    const flags = draftFlags(bytes, zero, options);
     if (bytes === 0) return this.#allocateEmpty(type, flags, options);
     const item = this.#draftItem;
     item.set(type, bytes, options?.name === undefined ? 0 : this.refs.writeName(options.name), flags);
@@ -94,7 +95,7 @@ export class Drafts implements DraftHome {
   ): Promise<Draft<V>> {
     const bytes = this.#viewBytes(type, length);
     if (bytes === 0 || this.#codec.busy) return this.allocate(type, length, zero, options);
-    const flags = flagsOf(options) | (zero ? ItemFlag.ZERO : 0);
+    const flags = draftFlags(bytes, zero, options);
     const item = this.#draftItem;
     let draft: Draft<V> | undefined;
     // All allocations share `item`, the argument of the native call, so each attempt must fill it in again.
@@ -214,4 +215,9 @@ function messageItems(message: MessageLayout, options: PutOptions): Items {
   const items = new Items([{ ...message, buffers: [], flags, name: nameOf(options) }]);
   items.reserve(message.buffers);
   return items;
+}
+
+function draftFlags(bytes: number, zero: boolean, options: PutOptions | undefined): number {
+  const unshared = options?.name === undefined ? UnreachableObjects.flagFor(bytes) : 0;
+  return flagsOf(options) | unshared | (zero ? ItemFlag.ZERO : 0);
 }

@@ -1,5 +1,5 @@
 import { Code, ItemFlag } from "../../native/code.ts";
-import { REF_WORDS, type RefId, writeRef } from "../../native/ref-id.ts";
+import { copyWords, REF_WORDS, type RefId, writeRef } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import { privateCopy } from "../../object/encoded.ts";
@@ -92,7 +92,7 @@ export class PendingObjects {
   }
 
   #query(ref: RefId): number {
-    writeRef(QUERIED_REF, 0, ref);
+    copyWords(QUERIED_REF, 0, ref);
     return this.#core.plasmid_states(this.#at, QUERIED_REF, 1, QUERIED_STATE);
   }
 

@@ -15,6 +15,7 @@ import { now } from "../../runtime/time/clock.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
+import { UnreachableObjects } from "../wait/unreachable-objects.ts";
 import { checkSignal, type SpaceOptions, timeoutOf, within } from "../wait/wait-options.ts";
 import { versionBytes } from "./merge-advice.ts";
 import { type MeasuredObject, type ObjectWriter, objectOf } from "./object-writer.ts";
@@ -34,6 +35,8 @@ export interface PutWhenFitsOptions extends SpaceOptions {
   readonly isBare?: boolean;
   /** Whether to block and throw like `put` if the store is full, unless the value can overflow. */
   readonly blocks?: boolean | undefined;
+  /** See `EncodedObject`. */
+  readonly isForLocalPool?: boolean | undefined;
 }
 
 /**
@@ -89,6 +92,7 @@ export class Writer {
     const { unreachable } = this.#reclaimer.reuse;
     const sizes = objects.map(unnamedBytes);
     const events = unreachable.eventsBefore(sizes.reduce((max, bytes) => Math.max(max, bytes)));
+    for (const [i, object] of objects.entries()) object.flags |= UnreachableObjects.flagFor(sizes[i]!);
     const items = this.#objects.write(objects, name);
     return sizes.map((bytes, i) => {
       const ref = this.#objects.refOf(items, i);
@@ -163,6 +167,7 @@ export class Writer {
     const { unreachable } = this.#reclaimer.reuse;
     const bytes = isTransient ? 0 : unnamedBytes(object);
     const events = unreachable.eventsBefore(bytes);
+    object.flags |= UnreachableObjects.flagFor(bytes);
     const stored = await this.#objects.writeAsync(object, put);
     unreachable.add(stored.ref, bytes, events);
     if (!isTransient && stored.bytes >= MIN_AWAITED_BYTES) await this.#reclaimer.reuse.wait(stored.bytes);
@@ -198,6 +203,7 @@ export class Writer {
       if (token > 0) return options.isBare ? this.#refs.bare(token) : this.#refs.adopt(token);
     }
     const object = objectOf(this.#segment, encoded, 0);
+    if (options.isForLocalPool && object.references.length > 0) object.isForLocalPool = true;
     const objects = this.#objects;
     if (options.blocks) return this.#writeOrOverflow(object);
     const write = () =>
