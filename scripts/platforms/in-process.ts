@@ -55,6 +55,7 @@ const FILES: ExceptedFiles = {
   "spec/collections/tools.spec.ts": OTHERS,
   "spec/collections/soak.spec.ts": OTHERS,
   "spec/channel/model-deaths.spec.ts": OTHERS,
+  "spec/tasks/client/passed-refs.spec.ts": OTHERS,
   "spec/channel/waiting-senders.spec.ts": OTHERS,
   "spec/channel/poison.spec.ts": OTHERS,
   "spec/channel/soak.spec.ts": OTHERS,

@@ -138,6 +138,8 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   readonly workers: number;
   /** @internal */
   protected override readonly isHost = true;
+  /** @internal */
+  protected override isLocal = true;
   readonly #host: TaskHost;
   readonly #bar: ProgressBar | undefined;
   readonly #leave: () => void;
@@ -167,6 +169,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
       maxWorkers: options.maxProcesses,
       directory,
       inlineStore: store,
+      isLocal: true,
       code,
       spawned,
       keepAlive,
@@ -315,7 +318,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     const create = async () =>
       this.#host.createActor(
         this.store,
-        { module, type, args: await putArguments(this.store, args), placement },
+        { module, type, args: await putArguments(this.store, args, { isForLocalPool: true }), placement },
         rules,
         SELF,
       );

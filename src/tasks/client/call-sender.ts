@@ -86,7 +86,10 @@ class SpaceWait {
   readonly [OVERFLOWS] = true;
   blocks = false;
 
-  constructor(readonly isBare: boolean) {}
+  constructor(
+    readonly isBare: boolean,
+    readonly isForLocalPool: boolean,
+  ) {}
 }
 
 /** The calls from one caller to one actor, or its tasks with one key. */
@@ -117,6 +120,8 @@ export interface SenderPool {
   add(call: TaskCall): void;
   /** See `PoolClient.isHost`. */
   isHost(): boolean;
+  /** See `PoolClient.isLocal`. */
+  isLocal(): boolean;
   /** Whether no task can be about to free store space. */
   isIdle(): boolean;
   runningCount(): Promise<number>;
@@ -246,7 +251,7 @@ export class CallSender {
     if (outbox.held[0] !== call) return;
     outbox.wake?.abort();
     outbox.spaceWait.controller.abort();
-    outbox.spaceWait = new SpaceWait(outbox.spaceWait.isBare);
+    outbox.spaceWait = new SpaceWait(outbox.spaceWait.isBare, outbox.spaceWait.isForLocalPool);
   }
 
   failTasks(errorOf: (task: string) => Error): void {
@@ -302,7 +307,7 @@ export class CallSender {
       if (this.#outboxes.size >= this.#sweepAt) this.#sweep();
       const address = { number, ...(node !== undefined && { node }) };
       const budget = this.#newBudget(address, concurrency);
-      const spaceWait = new SpaceWait(number === TASKS && this.#pool.isHost());
+      const spaceWait = new SpaceWait(number === TASKS && this.#pool.isHost(), this.#pool.isLocal());
       this.#outboxes.set(key, { address, caller, held: [], heldBytes: 0, budget, spaceWait });
     }
     this.#lastOutbox = this.#outboxes.get(key)!;
@@ -547,9 +552,9 @@ async function awaitFreeEntry(store: Store, wait: SpaceWait): Promise<void> {
 }
 
 /** Stores the arguments of a call or an actor's constructor, waiting for space if needed. */
-export function putArguments(store: Store, args: unknown, wait?: SpaceWait): ObjectRef | Promise<ObjectRef> {
-  const { signal, isBare } = wait ?? {};
-  const options = { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS, signal, isBare, [OVERFLOWS]: true };
+export function putArguments(store: Store, args: unknown, wait: Partial<SpaceWait>): ObjectRef | Promise<ObjectRef> {
+  const { signal, isBare, isForLocalPool } = wait;
+  const options = { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS, signal, isBare, isForLocalPool, [OVERFLOWS]: true };
   const mark = sharedMemoryMark();
   const stored = valuesOf(store).writer.putWhenFits(args, options);
   warnOfSharedMemory(mark);

@@ -89,6 +89,8 @@ export abstract class PoolClient implements TaskPool {
   protected otherWorkers = 0;
   /** @internal Whether the host is in this process. `add` then takes over a `BareRef` to the arguments, and calls `onEnd`. */
   protected readonly isHost: boolean = false;
+  /** @internal Whether an application hosts the pool. All of its workers then run this release, on this machine. */
+  protected isLocal = false;
   /**
    * @internal The `queue` option. Unlimited in a closed pool, so that calls fail instead of waiting. Also unlimited
    * inside a task, which counts toward the limit itself and so could deadlock.
@@ -105,6 +107,7 @@ export abstract class PoolClient implements TaskPool {
     send: (actor, call) => this.sendCall(actor, call),
     add: call => this.add(call),
     isHost: () => this.isHost,
+    isLocal: () => this.isLocal,
     isIdle: () => this.isHost && this.unfinishedCount === 0,
     runningCount: () => this.runningCount(),
     onUnheld: () => this.#isQueueFull || this.wake(1),

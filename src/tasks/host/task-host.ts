@@ -52,6 +52,8 @@ export interface HostOptions extends SchedulerOptions {
   readonly directory: string;
   /** The store for in-process tasks and actors. Its lock may time out, because the call's result reports the error. */
   readonly inlineStore?: Store;
+  /** See `PoolClient.isLocal`. */
+  readonly isLocal?: true;
   /** On a server, the code that clients may run. By default any module may run, and edits to it are not tracked. */
   readonly served?: ServedCode;
   /** Whether workers forward their console output to clients. Default: false. */
@@ -151,7 +153,7 @@ export class TaskHost {
     this.#store = store;
     this.#gate = gateOf(store);
     this.#served = served;
-    this.welcome = { workers, isNode: node !== undefined, placesActors: true };
+    this.welcome = { workers, isNode: node !== undefined, placesActors: true, isLocal: options.isLocal };
     const settings: ActorProcesses = {
       open: {
         store: store.name,

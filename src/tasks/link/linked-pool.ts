@@ -19,6 +19,7 @@ import {
   sentOptions,
   type Welcome,
   wordsOf,
+  wordsOfArgument,
 } from "../protocol/messages.ts";
 import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
 import type { Request } from "./request.ts";
@@ -54,6 +55,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
     this.#store = store;
     this.#welcome = welcome;
     this.#send = send;
+    this.isLocal = welcome.isLocal === true;
   }
 
   /**
@@ -104,11 +106,11 @@ export class LinkedPool extends PoolClient implements ActorPool {
       throw new VersionError(what, { store: this.store.name }, "Upgrade the server.");
     }
     const parent = currentJob();
-    const stored = await putArguments(this.store, args);
+    const stored = await putArguments(this.store, args, { isForLocalPool: this.isLocal });
     const near = given?.near;
     const placement = given && {
       options: given.options,
-      needs: given.needs?.map(wordsOf),
+      needs: given.needs?.map(wordsOfArgument),
       near: near && wordsOf(near),
     };
     const request = { ...named, args: wordsOf(stored), parent, placement };
@@ -138,7 +140,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
   /** @internal */
   protected sendCall(actor: ActorAddress, call: MethodCall): void {
     const { method, args, result, actorCall } = call;
-    const [caller, needs] = [(call.caller as number) || undefined, call.needs?.map(wordsOf)];
+    const [caller, needs] = [(call.caller as number) || undefined, call.needs?.map(wordsOfArgument)];
     const message = {
       callActor: { actor, method, args: wordsOf(args), result: wordsOf(result), caller, needs, actorCall },
       isUnhurried: this.#hasAmpleQueue || undefined,
@@ -169,7 +171,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
       ...named,
       args: wordsOf(args),
       results: results.map(wordsOf),
-      ...(needs !== undefined && { needs: needs.map(wordsOf) }),
+      ...(needs !== undefined && { needs: needs.map(wordsOfArgument) }),
       ...(near !== undefined && { near: wordsOf(near) }),
       ...(parent !== undefined && { parent }),
       ...(actorCall !== undefined && { actorCall }),

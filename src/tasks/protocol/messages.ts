@@ -50,6 +50,11 @@ export type RefWords = readonly [slot: number, a: number, b: number, c: number, 
 
 export function wordsOf(ref: RefId): RefWords {
   shareId(ref);
+  return wordsOfArgument(ref);
+}
+
+/** Like `wordsOf`, for a ref that is also in the call's argument list. Storing that has shared its id if necessary. */
+export function wordsOfArgument(ref: RefId): RefWords {
   return [ref.slot, ref.a, ref.b, ref.c, ref.d];
 }
 
@@ -274,6 +279,8 @@ export interface Welcome {
   readonly isJoining?: boolean;
   /** Set if the host knows `ActorRequest.placement`. Earlier releases would ignore that. */
   readonly placesActors?: boolean;
+  /** See `PoolClient.isLocal`. */
+  readonly isLocal?: boolean | undefined;
 }
 
 /** Lines that a task or an actor has written to the console. */

@@ -5,7 +5,7 @@ import { getOrInsert } from "../../runtime/values/maps.ts";
 import { attachmentOf, type GatedStore, gateOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { bytesHere, isPending, pendingRefs } from "../protocol/arguments.ts";
-import { wordsOf } from "../protocol/messages.ts";
+import { wordsOfArgument } from "../protocol/messages.ts";
 import { type Input, isOnWorker, type Job, NO_INPUTS } from "../state-machine/job.ts";
 import type { SchedulerView } from "./executor.ts";
 
@@ -106,7 +106,7 @@ export class Inputs {
     if (!hasRemote && spilled === 0) return UNLIMITED;
     const inputs = new Map<string, Input>();
     for (const [i, ref] of needs.entries()) {
-      const key = wordsOf(ref).slice(1).join();
+      const key = wordsOfArgument(ref).slice(1).join();
       inputs.set(key, { key, bytes: bytesHere(store, ref) || (sizes[i] ?? 0), isRemote: isPending(store, ref) });
     }
     return { inputs: [...inputs.values()], byteLimit: capacity * INPUT_SHARE };
