@@ -8,7 +8,7 @@ import { now, sleep } from "../../runtime/time/clock.ts";
 import { attachmentOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ValueOf } from "../../store/target.ts";
-import { countAsWait } from "../../store/wait/thread-waits.ts";
+import { beginWait } from "../../store/wait/thread-waits.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { discard, isPending, type ListSource } from "../protocol/arguments.ts";
 import { TaskQueueFullError } from "../protocol/errors.ts";
@@ -49,13 +49,19 @@ const AS_COMPLETED_OPTION_NAMES = new OptionNames<WaitOptions>("asCompleted", { 
 const REFS_PER_MS = 500;
 
 /** What the host needs to know about a call's arguments. */
-interface Inputs extends Pick<TaskCall, "consumes" | "directRefs"> {
+interface Inputs extends Pick<TaskCall, "consumes" | "directRefs" | "pendingSlot"> {
   /** The arguments that are refs. */
   readonly refs: readonly ObjectRef[] | undefined;
   readonly isDependent: boolean;
 }
 
-const NO_INPUTS: Inputs = { consumes: undefined, directRefs: undefined, refs: undefined, isDependent: false };
+const NO_INPUTS: Inputs = {
+  consumes: undefined,
+  directRefs: undefined,
+  pendingSlot: undefined,
+  refs: undefined,
+  isDependent: false,
+};
 
 /** A task call that the host does not have yet. It must not retain the arguments, whose views would fill the store. */
 interface Submission {
@@ -196,8 +202,10 @@ export abstract class PoolClient implements TaskPool {
     if (!args.some(mayFreeSpace)) return NO_INPUTS;
     const refs = args.filter(isRef);
     const directRefs = task.options.code || args.some(mayContainRefs) ? refs.length : undefined;
-    const isDependent = args.map(firstOf).some(first => isRef(first) && isPending(this.store, first));
-    return { consumes: true, directRefs, refs: refs.length > 0 ? refs : undefined, isDependent };
+    const isPendingRef = (value: unknown) => isRef(value) && isPending(this.store, value);
+    const pendingSlot = refs.findLast(isPendingRef)?.slot;
+    const isDependent = pendingSlot !== undefined || args.map(firstOf).some(isPendingRef);
+    return { consumes: true, directRefs, pendingSlot, refs: refs.length > 0 ? refs : undefined, isDependent };
   }
 
   async #whenQueueHasSpace(submit: () => RefsOfCall | Promise<RefsOfCall>): Promise<RefsOfCall> {
@@ -257,7 +265,7 @@ export abstract class PoolClient implements TaskPool {
     }
     const { module } = task;
     const name = task.identity.key;
-    const { consumes, directRefs, refs } = inputs;
+    const { consumes, directRefs, pendingSlot, refs } = inputs;
     const needs = refs !== undefined && this.#listsNeeds(rules) ? refs : undefined;
     const { near, signal } = options;
     // Unused fields are undefined, so that all calls have one shape and messages omit them.
@@ -269,6 +277,7 @@ export abstract class PoolClient implements TaskPool {
       stream: isStream || undefined,
       consumes,
       directRefs,
+      pendingSlot: this.isHost ? pendingSlot : undefined,
       args,
       results: isStream ? withoutValues(this.store, results) : results,
       options: rules,
@@ -386,7 +395,12 @@ export abstract class PoolClient implements TaskPool {
     try {
       const refs = (submitted instanceof Promise ? await submitted : submitted) as ObjectRef | ObjectRef[];
       const { store } = this;
-      if (ended !== undefined) await countAsWait(ended);
+      if (ended !== undefined) {
+        // Like `countAsWait`, without a second async function for each call. `ended` never rejects.
+        const endWait = beginWait();
+        await ended;
+        endWait();
+      }
       // The first of several results is written last, so none is freed while the worker writes it.
       if (Array.isArray(refs)) await store.wait([refs[0]!]);
       return await store.get(refs as ObjectRef);

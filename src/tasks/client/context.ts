@@ -83,32 +83,39 @@ export function beforeReturn(key: object, hook: () => Promise<void> | undefined)
   context.hooks.set(key, hook);
 }
 
-/**
- * Creates the context of a call. This is a separate function so that the context's closures cannot capture the call's
- * arguments or result. Timers and promises started by the call may retain the context indefinitely.
- */
+const CANCELLATION = Symbol("cancellation");
+
+/** All contexts share this getter. With one each, every context would need a property table of its own. */
+const SIGNAL: PropertyDescriptor = {
+  get(this: { [CANCELLATION]: Cancellation }) {
+    return this[CANCELLATION].signal;
+  },
+  enumerable: true,
+  configurable: true,
+};
+
+/** Creates the context of a call. Timers and promises may retain it, so it must not refer to the arguments or result. */
 export function contextOf(
   task: string,
   job: number | undefined,
   cancellation: Cancellation,
   { attempt, resources, actor, call }: Assignment = FIRST_ATTEMPT,
 ): JobContext {
-  return {
-    get task() {
-      return withoutFingerprints(task);
-    },
-    get signal() {
-      return cancellation.signal;
-    },
-    node: thisNode.name,
+  const { name: node } = thisNode;
+  const caller = job ?? actor;
+  const context = {
+    task: withoutFingerprints(task),
+    node,
     attempt,
     resources,
     job,
     actor,
     call,
-    caller: job ?? actor,
+    caller,
     hooks: undefined,
   };
+  Object.defineProperty(context, CANCELLATION, { value: cancellation });
+  return Object.defineProperty(context, "signal", SIGNAL) as JobContext;
 }
 
 export function runInContext<T>(context: JobContext, work: () => T): T {

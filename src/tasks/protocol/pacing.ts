@@ -4,7 +4,7 @@ import { backoffDelay } from "../../base/async/backoff.ts";
 import { MAX_RETRY_DELAY_MS, RETRY_DELAY_MS, WORKER_POLL_MS } from "../timeouts.ts";
 
 /** Maximum number of short tasks in flight per worker. */
-const MAX_AHEAD = 64;
+export const MAX_AHEAD = 64;
 
 /** Tasks below this duration are short: waiting for the next message would cost more than running the task. */
 const SHORT_MS = 1;

@@ -18,6 +18,8 @@ export interface TaskCall extends NamedTask {
   readonly consumes?: boolean | undefined;
   /** With `consumes`, the number of arguments that are refs. Set only if other arguments may contain nested refs. */
   readonly directRefs?: number | undefined;
+  /** The slot of the last argument that was pending at the call. It is a hint for the host in the caller's own process. */
+  readonly pendingSlot?: number | undefined;
   /** The call came from another node. That node frees the arguments, since it needs them to retry a lost call. */
   readonly isGuest?: boolean;
   /** For a guest, the number of retries that were used before it came. `options.retries` counts only the rest. */

@@ -10,7 +10,7 @@ import { taskContext } from "../client/context.ts";
 import type { WorkerSettings } from "../process/child.ts";
 import { type SpawnedWorker, spawnWorker } from "../process/spawn-worker.ts";
 import { workerVersionError } from "../process/worker-version.ts";
-import { freeArguments, isPending, isSpent, isUnusable } from "../protocol/arguments.ts";
+import { freeArguments, isPending, isSpent, isStored, isUnusable } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { Failure, failureOf, rejectResults } from "../protocol/failure.ts";
 import type { ActorAddress } from "../protocol/messages.ts";
@@ -276,11 +276,19 @@ export class Scheduler {
   submit(call: TaskCall, owner: number, parent?: number, isAway = false): Job {
     const job = new Job(++this.#lastNumber, call, owner, parent, parent ? this.jobs.get(parent) : undefined);
     if (call.needs !== undefined && parent === undefined) this.#unpackProducers(call.needs, owner);
+    if (call.needs === undefined) job.predecessor = this.#predecessorOf(call)?.number ?? 0;
     this.emit({ type: "submit", job, isAway, mayPack: !this.#planner?.plans(owner) });
     if (job.state !== "new" && !isFinal(job.state)) this.#index(job);
     if (job.state === "ready") job.queuedAt = this.state.now;
     this.#planner?.onSubmit(job);
     return job;
+  }
+
+  // A sequential caller reads a result before the worker has reported it. That worker is then as good as idle, and awake.
+  #predecessorOf({ pendingSlot }: TaskCall): Job | undefined {
+    if (pendingSlot !== undefined) return this.#bySlot.get(pendingSlot);
+    const last = this.inline === undefined ? this.jobs.get(this.#lastNumber - 1) : undefined;
+    return last && isOnWorker(last.state) && isStored(this.#store, last.call.results[0]!) ? last : undefined;
   }
 
   readonly #index = (job: Job): void => {

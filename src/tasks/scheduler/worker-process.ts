@@ -109,7 +109,9 @@ export class WorkerProcess implements Executor {
     }
     const tasks = this.#tasks.slice(knownCount);
     this.#child.send({ run, tasks, more: more.length > 0 ? more : undefined, stamps, assignments });
-    if (this.#sent.size === 1 && attachmentOf(this.#store).waits.usesPoller) this.#child.expectReply();
+    // The reports of the previous exchange may still be on their way.
+    const isLone = this.#sent.size <= 2 * jobs.length && jobs.every(({ call }, i) => i === 0 || call.consumes);
+    if (isLone && attachmentOf(this.#store).waits.usesPoller) this.#child.expectReply();
   }
 
   #stampsFor(jobs: readonly Job[], { code }: VersionHost): Record<string, readonly Stamp[]> | undefined {

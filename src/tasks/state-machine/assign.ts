@@ -1,6 +1,7 @@
 /** Admits jobs by bytes, and assigns ready jobs to workers. */
 
 import { getOrInsert } from "../../runtime/values/maps.ts";
+import { MAX_AHEAD } from "../protocol/pacing.ts";
 import { isKillable, isUnconfirmed, type Job } from "./job.ts";
 import type { ClientQueue, Level } from "./job-queue.ts";
 import { failsToStart, isAtProcessLimit, scale } from "./scale.ts";
@@ -15,6 +16,9 @@ export const MAX_ISOLATION_WORKERS = 16;
 
 /** Up to this many isolated jobs with `cpus: 0` get a process each. Beyond that, calls of the same task share one. */
 export const MAX_SOLITARY_JOBS = 8;
+
+/** While another worker is idle, a chain of this many jobs may queue in one. Nothing else has to wait behind them then. */
+const MAX_CHAIN = 1024;
 
 export function dispatch(state: State, isUrgent = false): void {
   if (state.isClosed) return;
@@ -174,6 +178,7 @@ class Round {
 
   // Shares the jobs evenly among the workers that can take some.
   #assignPlain(level: Level): void {
+    for (const queue of level.plain.values()) if (queue.first!.predecessor !== 0) this.#continueChains(queue);
     let left = Math.min(Math.max(0, this.#freeSlots), this.#count(isIdle)) + this.#count(hasRoomInQueue);
     for (const worker of this.#workers) {
       if (level.plainCount === 0) return;
@@ -196,12 +201,32 @@ class Round {
       for (const queue of level.plain.values()) {
         const job = queue.first!;
         if (!this.#accepts(worker, job) || !this.#state.resources.fits(job)) continue;
-        if (jobs.push(this.#assign(job, worker)) < count) continue;
+        jobs.push(this.#assign(job, worker));
+        while (this.#follows(queue.first, worker)) jobs.push(this.#assign(queue.first!, worker));
+        if (jobs.length < count) continue;
         level.rotate(job.owner);
         return jobs;
       }
     }
     return jobs;
+  }
+
+  #continueChains(queue: ClientQueue): void {
+    const batches = new Map<Worker, Job[]>();
+    for (let job = queue.first; job !== undefined; job = queue.first) {
+      const worker = this.#workers.find(worker => this.#follows(job, worker));
+      if (worker === undefined) break;
+      getOrInsert(batches, worker, []).push(this.#assign(job, worker));
+    }
+    for (const [worker, jobs] of batches) this.#state.effects.push({ type: "run", worker, jobs });
+  }
+
+  // Whether a job's predecessor is a worker's last job. That worker is awake, and has the result in its cache.
+  #follows(job: Job | undefined, worker: Worker): boolean {
+    if (job?.predecessor !== worker.lastJob || !worker.jobs.has(worker.lastJob)) return false;
+    if (worker.hasIdleJobs || worker.isFull || worker.isolated > 0 || worker.wide !== undefined) return false;
+    const limit = this.#workers.some(isIdle) ? MAX_CHAIN : MAX_AHEAD;
+    return this.#freeSlots >= 0 && worker.active < limit && !this.#isolates(job) && this.#accepts(worker, job);
   }
 
   // Assigns jobs with `cpus`, `resources` or a bundle to idle workers. Returns false if one of them waits for slots,
@@ -266,6 +291,8 @@ class Round {
 
   #assign(job: Job, worker: Worker, isIsolated = this.#isolates(job)): Job {
     job.worker = worker.id;
+    job.predecessor = 0;
+    worker.lastJob = job.number;
     job.isIsolated = isIsolated;
     job.isShared = worker.hasWaitingTasks;
     this.#state.transition(job, "assigned");

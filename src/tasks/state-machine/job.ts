@@ -118,6 +118,8 @@ class TaskJob {
   isShared = false;
   /** The job's worker died while it ran other jobs too. It now runs alone, so only the culprit dies again. */
   isSuspect = false;
+  /** Until the job is first assigned, the number of a job behind which it can start as soon as anywhere, or 0. */
+  predecessor = 0;
   /** When the job's timer fires, if it has one. */
   timerAt: number | undefined;
   /** Links of the `JobQueue` list that the job is in. */

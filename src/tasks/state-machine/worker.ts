@@ -15,6 +15,8 @@ export class Worker {
   phase: WorkerPhase = "starting";
   /** The assigned jobs by number, in order. */
   readonly jobs = new Map<number, Job>();
+  /** The number of the job that was assigned last. */
+  lastJob = 0;
   /** How many of the jobs have `cpus: 0`. */
   light = 0;
   /** How many of the jobs are isolated. */

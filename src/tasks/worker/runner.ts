@@ -74,7 +74,7 @@ export class Runner {
   readonly #origin: number;
   readonly #open: OpenMessage;
   readonly #onIdle: () => void;
-  /** Whether the last message had one task, and found this worker idle. */
+  /** Whether the last message found this worker idle, and had one task or a chain: only the first takes no refs. */
   #wasLone = false;
   readonly #queue: QueuedCall[] = [];
   readonly #running = new Map<number, RunningCall>();
@@ -143,7 +143,7 @@ export class Runner {
 
   add({ run, tasks, more, stamps, assignments }: WorkerCommands["run"]): void {
     if (this.#running.size === 0) this.#since = now();
-    this.#wasLone = run.length === Run.size && this.#running.size === 0;
+    this.#wasLone = this.#running.size === 0;
     this.#batchBytes = 0;
     for (const task of tasks) this.#tasks.push(task);
     for (const module in stamps) this.#unverified.set(module, stamps[module]!);
@@ -153,6 +153,7 @@ export class Runner {
       const number = run[at + Run.task]!;
       const flags = run[at + Run.flags]!;
       const ticket = run[at + Run.ticket]!;
+      if (at > 0 && (flags & RunFlag.CONSUMES) === 0) this.#wasLone = false;
       const { task, each } = this.#tasks[number]!;
       // Borrowed refs are enough: the host keeps these objects alive until the job is reported done.
       const results = [refsOf(this.#store).borrowAt(run, at + Run.result)];
@@ -378,7 +379,8 @@ export class Runner {
     if (bytes > 0 && this.#noteLargeResults(job, bytes)) return;
     // Batch reports, but flush once half of the assigned tasks are done, so that the host can send more in time.
     // Report a lone task at once, or the host would consider this worker busy and send the next to a sleeping one.
-    const isDue = call.isAwaited || this.#wasLone || 2 * (this.#done.length / REPORT_WORDS) >= this.#ahead;
+    const isLone = this.#wasLone && this.#queue.length === 0;
+    const isDue = call.isAwaited || isLone || 2 * (this.#done.length / REPORT_WORDS) >= this.#ahead;
     if (isDue || time - this.#unreportedSince > TASK_REPORT_DELAY_MS) this.flush();
     else this.#reportTimer ??= startTimeout(() => this.flush(), TASK_REPORT_DELAY_MS);
   }
