@@ -30,6 +30,7 @@ const ORDER = [
   "peers",
   "hand-off",
   "put-loop",
+  "pass-refs",
   "ycsb",
   "collection-updates",
   "csv",

@@ -11,7 +11,17 @@ import { GC_LOG_ENV, type GcCounts, withoutGcLines } from "./gc-counts.ts";
 import { nodeChildren } from "./node-child.ts";
 import { against, report, withinTarget } from "./report.ts";
 
-export type Way = "ring" | "get" | "lease.use" | "channel" | "pool.run" | "using" | "free";
+export type Way =
+  | "ring"
+  | "get"
+  | "lease.use"
+  | "channel"
+  | "pool.run"
+  | "using"
+  | "free"
+  | "ref to a task"
+  | "get of a ref"
+  | "dropped";
 export type Runtime = "Bun" | "Node.js";
 
 export interface Stream {

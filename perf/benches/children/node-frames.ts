@@ -1,5 +1,5 @@
 /**
- * Runs on Bun or Node.js. Does the `Job` of hand-off.ts or put-loop.ts that PLASMID_PERF_JOB holds, and responds with
+ * Runs on Bun or Node.js. Does the `Job` of perf/run/frames.ts that PLASMID_PERF_JOB holds, and responds with
  * its `Outcome`. The reader's process and the pool's worker run this file too.
  */
 import { fork } from "node:child_process";
@@ -102,6 +102,11 @@ function byName(): Promise<Sender> {
   });
 }
 
+async function inPool(create: (pool: Pool) => Pass): Promise<Sender> {
+  const pool = await Pool.open(NAME, { directory, workers: 1 });
+  return { pass: create(pool), readerCollections: () => pool.run(count), end: () => pool.close() };
+}
+
 /** A sender without a reader. */
 function alone(put: (store: Store, frame: Uint8Array) => void): Sender {
   const store = openStore();
@@ -135,10 +140,13 @@ const SENDERS: Record<Way, () => Sender | Promise<Sender>> = {
       return await answered;
     });
   },
-  async "pool.run"() {
-    const pool = await Pool.open(NAME, { directory, workers: 1 });
-    return { pass: frame => pool.run(read, frame), readerCollections: () => pool.run(count), end: () => pool.close() };
+  "pool.run": () => inPool(pool => frame => pool.run(read, frame)),
+  "ref to a task": () => inPool(pool => frame => pool.run(read, pool.store.put(frame))),
+  "get of a ref"() {
+    const store = openStore();
+    return { pass: frame => store.get(store.put(frame)).then(scan) };
   },
+  dropped: () => alone((store, frame) => store.put(frame)),
   using: () =>
     alone((store, frame) => {
       using _ref = store.put(frame);
@@ -162,7 +170,8 @@ async function send(): Promise<void> {
       const expected = scan(frame.fill(i & 127));
       const start = performance.now();
       // A loop without a reader never yields.
-      const sum = readerCollections ? await pass(frame, i) : pass(frame, i);
+      const passed = pass(frame, i);
+      const sum = passed instanceof Promise ? await passed : passed;
       ms.push(performance.now() - start);
       if (readerCollections && sum !== expected) throw new Error(`${way} delivered the wrong bytes`);
       if (i % 32 === 0 || i === to - 1) peakBytes = Math.max(peakBytes, touchedBytes());
