@@ -928,7 +928,7 @@ PLASMID_API int32_t plasmid_await_resident(plasmid_store *store, uint64_t bytes,
 PLASMID_API int32_t plasmid_event_count(plasmid_store *store);
 
 /* Records that the id of an object with PLASMID_ITEM_UNSHARED may outlast its holders. It applies to whichever store of
- * this process has the object. Call it before the id is passed on. Lock-free. */
+ * this process has the object. Call it before the id is passed on. Does not take the store's lock. */
 PLASMID_API int32_t plasmid_share_id(uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 
 /* For an object that was created with PLASMID_ITEM_UNSHARED. Returns 0 while it is retained or unsealed. Otherwise returns 1,

@@ -49,16 +49,20 @@ static bool has_stopped_holder(const pm_client *client, uint32_t slot, client_st
 }
 
 /* The creator of an unshared object removes it once the others have collected their views. It collects its own itself. */
-PM_RACY static bool ends_with_holders(const pm_client *client, const pm_entry *entry) {
-	return pm_entry_transient(entry) ||
-	       (pm_is_unshared(entry) && pm_word_creator(pm_load(&entry->word)) != client->slot + 1);
+PM_RACY static bool is_left_by_creator(const pm_client *client, uint32_t slot) {
+	const pm_entry *entry = pm_entry_at(client, slot);
+	const uint32_t creator = pm_word_creator(pm_load(&entry->word)) - 1;
+	return pm_is_unshared(entry) && creator != client->slot && creator / 64 < client->plan.holder_words &&
+	       (holder_bits(client, slot, creator / 64) >> creator % 64 & 1) == 0;
 }
 
-PM_RACY static uint32_t collectable_granules(const pm_client *client, const pm_entry *entry) {
+/* With `is_own`, the result is what a garbage collection of this process may release. */
+PM_RACY static uint32_t collectable_granules(const pm_client *client, uint32_t slot, bool is_own) {
+	const pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t state = pm_state_of(entry), granules = entry->granules;
-	bool collectable = state == PLASMID_SEALED
-	                       ? ends_with_holders(client, entry) && !pm_entry_pinned(entry) && entry->contained == 0
-	                       : is_removed(state) && entry->node != 0;
+	bool ends = pm_entry_transient(entry) || (is_own && is_left_by_creator(client, slot));
+	bool collectable = state == PLASMID_SEALED ? ends && !pm_entry_pinned(entry) && entry->contained == 0
+	                                           : is_removed(state) && entry->node != 0;
 	return collectable && granules >= PM_COLLECTABLE_GRANULES ? granules : 0;
 }
 
@@ -67,8 +71,7 @@ PM_RACY static void sweep(pm_client *client, uint32_t used, uint32_t count) {
 	uint32_t slot = pm_load_relaxed(&client->held.large_sweep);
 	for (uint32_t i = 0; i < count && i < used; i++) {
 		slot = slot < used ? slot + 1 : 1;
-		if (is_held_by(client, slot, (pm_holder_filter){.others = true}) &&
-		    collectable_granules(client, pm_entry_at(client, slot)))
+		if (is_held_by(client, slot, (pm_holder_filter){.others = true}) && collectable_granules(client, slot, false))
 			pm_large_set_add(client, slot);
 	}
 	pm_store_relaxed(&client->held.large_sweep, slot);
@@ -78,7 +81,7 @@ PM_RACY static bool belongs_in_set(const pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	if (pm_state_of(entry) == PLASMID_ABSENT || !pm_may_be_large(entry))
 		return false;
-	return is_held_by(client, slot, (pm_holder_filter){.own = true}) || collectable_granules(client, entry) != 0;
+	return is_held_by(client, slot, (pm_holder_filter){.own = true}) || collectable_granules(client, slot, false) != 0;
 }
 
 /* Returns the granules of a member that passes the filter. Removes it from the set if it no longer belongs there. */
@@ -90,7 +93,7 @@ PM_RACY static uint32_t visit(pm_client *client, uint32_t slot, pm_holder_filter
 			return 0;
 		pm_large_set_add(client, slot);
 	}
-	const uint32_t granules = collectable_granules(client, pm_entry_at(client, slot));
+	const uint32_t granules = collectable_granules(client, slot, !filter.others);
 	const bool counts = granules != 0 && is_held_by(client, slot, filter);
 	return counts && !(filter.skips_stopped && has_stopped_holder(client, slot, states)) ? granules : 0;
 }
