@@ -8,8 +8,8 @@ import { handle } from "../../../src/tasks/state-machine/machine.ts";
 import { State } from "../../../src/tasks/state-machine/state.ts";
 import { validate } from "../simulator/validate.ts";
 
-/** A pool of two workers, which never finish a job. */
-function openPool() {
+/** A pool of two workers, which never finish a job. By default, their last jobs were short. */
+function openPool(ahead = 64) {
   const limits = { idleMs: 1000, maxTasksPerWorker: Infinity, maxMemory: Infinity, importMs: 1000 };
   const state = new State({ slots: 2, minWorkers: 2, resources: {}, isInline: false, random: () => 0, ...limits });
   const emit = (event: Event) => {
@@ -36,6 +36,7 @@ function openPool() {
     return jobs;
   };
   dispatch();
+  for (const worker of state.workers.values()) worker.ahead = ahead;
   return { state, emit, dispatch, submit, chain, workerOf: (job: Job) => state.workers.get(job.worker)! };
 }
 
@@ -73,6 +74,24 @@ test("without an idle worker, a chain queues no more jobs than short tasks do", 
   const [first] = chain(200);
   dispatch();
   expect(workerOf(first!).jobs.size).toBe(64);
+});
+
+test("a chain of jobs that are not known to be short queues only its next one", () => {
+  const { dispatch, chain, workerOf } = openPool(1);
+  const [first] = chain(200);
+  dispatch();
+  expect(workerOf(first!).jobs.size).toBe(2);
+});
+
+test("a long chain is taken back once another job has to wait", () => {
+  const { emit, dispatch, submit, chain } = openPool();
+  const isRecalled = () => emit({ type: "tick" }).some(({ type }) => type === "recall");
+  chain(200);
+  dispatch();
+  expect(isRecalled()).toBe(false);
+  for (let i = 0; i < 100; i++) submit();
+  dispatch();
+  expect(isRecalled()).toBe(true);
 });
 
 test("a job does not queue behind a producer that is blocked, or that may be killed", () => {

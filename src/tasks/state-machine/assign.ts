@@ -17,7 +17,7 @@ export const MAX_ISOLATION_WORKERS = 16;
 /** Up to this many isolated jobs with `cpus: 0` get a process each. Beyond that, calls of the same task share one. */
 export const MAX_SOLITARY_JOBS = 8;
 
-/** While another worker is idle, a chain of this many jobs may queue in one. Nothing else has to wait behind them then. */
+/** A chain of this many short jobs may queue in one worker, while another is free to take any other job. */
 const MAX_CHAIN = 1024;
 
 export function dispatch(state: State, isUrgent = false): void {
@@ -225,7 +225,8 @@ class Round {
   #follows(job: Job | undefined, worker: Worker): boolean {
     if (job?.predecessor !== worker.lastJob || !worker.jobs.has(worker.lastJob)) return false;
     if (worker.hasIdleJobs || worker.isFull || worker.isolated > 0 || worker.wide !== undefined) return false;
-    const limit = this.#workers.some(isIdle) ? MAX_CHAIN : MAX_AHEAD;
+    const isAlone = worker.ahead === MAX_AHEAD && this.#freeSlots > 0 && this.#workers.some(isIdle);
+    const limit = isAlone ? MAX_CHAIN : Math.max(worker.ahead, 2);
     return this.#freeSlots >= 0 && worker.active < limit && !this.#isolates(job) && this.#accepts(worker, job);
   }
 

@@ -1,5 +1,6 @@
 /** What the scheduler does as time passes. One timer serves the whole pool, so short tasks never need their own. */
 
+import { MAX_AHEAD } from "../protocol/pacing.ts";
 import { POOL_POLL_MS, STALL_MS, SUBTASK_STALL_MS, WORKER_POLL_MS } from "../timeouts.ts";
 import { inspect, probe, watchCondemned } from "./cancel.ts";
 import { isUnconfirmed, type Job } from "./job.ts";
@@ -13,7 +14,9 @@ export function tick(state: State): void {
     if (worker.phase === "stopping") continue;
     // Workers are sent short tasks in advance. If one turns out to be slow, reassign those queued behind it.
     const isSlow = worker.hasQueue && state.now - worker.since >= WORKER_POLL_MS;
-    if (isSlow) recallQueued(state, worker);
+    // A long chain was queued while the pool had nothing else to do.
+    const isInTheWay = worker.active > MAX_AHEAD && (state.ready.size > 0 || worker.phase !== "ready");
+    if (isSlow || isInTheWay) recallQueued(state, worker);
     if (worker.killAt <= state.now) stop(state, worker, "kill");
     else if (worker.phase === "condemned") watchCondemned(state, worker);
     else if (isSlow || worker.watched > 0) inspect(state, worker, [...worker.jobs.values().filter(isWorthInspecting)]);
