@@ -95,7 +95,7 @@ export abstract class PoolClient implements TaskPool {
   protected otherWorkers = 0;
   /** @internal Whether the host is in this process. `add` then takes over a `BareRef` to the arguments, and calls `onEnd`. */
   protected readonly isHost: boolean = false;
-  /** @internal Whether an application hosts the pool. All of its workers then run this release, on this machine. */
+  /** @internal Whether an application hosts the pool. Its workers then run the same installation, on this machine. */
   protected isLocal = false;
   /**
    * @internal The `queue` option. Unlimited in a closed pool, so that calls fail instead of waiting. Also unlimited

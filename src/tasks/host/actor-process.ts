@@ -41,6 +41,7 @@ export class ActorProcess {
   readonly constructing: Promise<void>;
   readonly #type: string;
   readonly #events: ProcessEvents;
+  readonly #onEarlierRelease: (() => void) | undefined;
   /** A pending object that the process fulfils when the constructor returns, or rejects if it throws. */
   #made: ObjectRef | undefined;
   readonly #exit = new AbortController();
@@ -53,6 +54,7 @@ export class ActorProcess {
     const made = pendingOf(store).promise();
     this.#type = message.type;
     this.#events = events;
+    this.#onEarlierRelease = workers.onEarlierRelease;
     this.#made = made;
     const onMessage = (message: FromWorker) => this.#receive(message);
     const onExit = () => {
@@ -98,7 +100,7 @@ export class ActorProcess {
     {
       called: ({ called }) => this.#events.onCalled(called),
       disposed: () => this.#disposed.resolve(),
-      ready: ignore,
+      ready: ({ sharesIds }) => void (sharesIds || this.#onEarlierRelease?.()),
       isBlocked: ignore,
       blocked: ignore,
       isFull: ignore,

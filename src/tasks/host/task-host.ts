@@ -147,6 +147,8 @@ export class TaskHost {
   /** Tracks the unfinished jobs while `stop` waits for them. */
   #draining: WaitGroup | undefined;
   #blockedWatch: Timeout | undefined;
+  /** See `#retainObjects`. */
+  #subscription: AsyncDisposable | undefined;
 
   constructor(store: GatedStore, options: HostOptions) {
     const { workers, directory, inlineStore, served, node, code = false, forwardsLines = false } = options;
@@ -172,6 +174,7 @@ export class TaskHost {
       inlineStore,
       onOutput: options.onOutput,
       keepAlive: options.keepAlive,
+      onEarlierRelease: options.isLocal && (() => this.#retainObjects()),
       code: served,
       get program() {
         return served?.program;
@@ -372,6 +375,19 @@ export class TaskHost {
     this.scheduler.emit({ type: "clear" });
     // The stop hooks of actors and workers run at the same time, so that their limits don't add up.
     await this.actorRegistry.endAll(() => this.scheduler.close(), actorGraceMs);
+    await this.#subscription?.[Symbol.asyncDispose]();
+  }
+
+  // A process of an earlier release may pass on an id without recording that. A store with a subscriber removes no
+  // unshared object, because events pass ids on too. A store that has no room for another one has subscribers already.
+  #retainObjects(): void {
+    this.#gate.run(store => {
+      try {
+        if (!store.closed) this.#subscription ??= store.subscribe({ kinds: [] });
+      } catch (error) {
+        if (error instanceof LockTimeoutError) throw error;
+      }
+    });
   }
 
   /** Handles a request. `owner` is the client's id (0 for workers). */

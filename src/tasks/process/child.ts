@@ -56,6 +56,8 @@ export interface WorkerSettings {
   readonly onOutput?: OutputListener | undefined;
   /** Whether workers and actors keep this process alive. Default: true. */
   readonly keepAlive?: boolean | undefined;
+  /** Called when a worker or actor turns out to run 0.7 or earlier, as after a rollback of the package. */
+  readonly onEarlierRelease?: (() => void) | undefined;
 }
 
 const PROGRAM = join(PACKAGE_ROOT, "src", "tasks", "worker", "main.ts");

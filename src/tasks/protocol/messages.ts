@@ -519,7 +519,8 @@ export const isClientRequest = is.tagged<ClientRequests>({
 
 /** Status messages from a child process to its host. */
 export interface WorkerReports {
-  ready: { ready: true };
+  /** Releases up to 0.7 do not send `sharesIds`, because they never call `shareId`. */
+  ready: { ready: true; sharesIds?: true };
   /**
    * `ms` is the time since the previous report, `rss` the process's private memory in bytes. A server's workers add the
    * `errors` of failed jobs, by job number. `sizes` has the bytes of large results. With `returnsQueue`, the worker waits

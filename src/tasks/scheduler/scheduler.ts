@@ -471,10 +471,11 @@ export class Scheduler {
   }
 
   #spawn(worker: Worker): void {
-    const { open, program, inlineStore, onOutput } = this.#settings;
+    const { open, program, inlineStore, onOutput, onEarlierRelease } = this.#settings;
     const { onRequest, versions } = this.#events;
     const onLargeResults = (job: Job, bytes: number) => this.planner.onLargeResults(job, bytes);
-    const host: ProcessHost = { emit: this.emit, record: this.history.record, onRequest, onLargeResults, versions };
+    const { record } = this.history;
+    const host: ProcessHost = { emit: this.emit, record, onRequest, onLargeResults, onEarlierRelease, versions };
     if (this.state.config.isInline) {
       this.inline = new InlineWorker(inlineStore!, open.origin, worker, host);
       this.#executors.set(worker, this.inline);

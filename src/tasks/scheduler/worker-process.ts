@@ -3,7 +3,7 @@ import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import { getOrInsert } from "../../runtime/values/maps.ts";
 import { attachmentOf, type GatedStore } from "../../store/access.ts";
 import type { ServedCode } from "../code/served-code.ts";
-import type { Child } from "../process/child.ts";
+import type { Child, WorkerSettings } from "../process/child.ts";
 import type { SpawnedWorker } from "../process/spawn-worker.ts";
 import { isPending, isSpent, isStored } from "../protocol/arguments.ts";
 import {
@@ -27,7 +27,7 @@ import type { Job } from "../state-machine/job.ts";
 import type { Worker } from "../state-machine/worker.ts";
 import type { Executor, ExecutorHost } from "./executor.ts";
 
-export interface ProcessHost extends ExecutorHost {
+export interface ProcessHost extends ExecutorHost, Pick<WorkerSettings, "onEarlierRelease"> {
   /** Called when a task sends a request. */
   readonly onRequest: (message: FromClient, from: WorkerProcess) => void;
   readonly versions?: VersionHost | undefined;
@@ -198,7 +198,10 @@ export class WorkerProcess implements Executor {
         const job = this.#remove(retry);
         if (job !== undefined) this.#host.emit({ type: "finished", worker: this.#worker, job, outcome: "retry" });
       },
-      ready: () => this.#host.emit({ type: "ready", worker: this.#worker }),
+      ready: ({ sharesIds }) => {
+        if (!sharesIds) this.#host.onEarlierRelease?.();
+        this.#host.emit({ type: "ready", worker: this.#worker });
+      },
       blocked: ({ blocked: count, isVacant }) =>
         this.#host.emit({ type: "blocked", worker: this.#worker, count, isVacant }),
       isBlocked: ({ isBlocked }) => this.#host.emit({ type: "threadBlocked", worker: this.#worker, isBlocked }),

@@ -140,7 +140,7 @@ async function start(open: OpenMessage, inherited: Inherited | undefined): Promi
   // While `getSync` blocks this thread, on any store, the host starts another worker: the awaited object may come from a
   // task that is still queued.
   watchBlocking({ delayMs: BLOCKED_REPORT_DELAY_MS, onChange: onBlocking });
-  send({ ready: true });
+  send({ ready: true, sharesIds: true });
   const waiting = early;
   early = undefined;
   if (!isStopping) for (const message of waiting) receive(message);
