@@ -1,6 +1,7 @@
 import { TimeSlice } from "../base/async/time-slice.ts";
 import { TimedOutError } from "../base/errors.ts";
 import { withPath } from "../codec/wire/errors.ts";
+import { isOutOfSpace } from "../native/failure.ts";
 import { DATA_BYTES, Message } from "../native/layout.ts";
 import { NO_PIN, packRefs } from "../native/ref-id.ts";
 import type { BareRef } from "../object/bare-ref.ts";
@@ -9,7 +10,6 @@ import { type EncodedValue, payloadBytes } from "../object/item.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { refsOf, valuesOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
-import { SpaceReclaimer } from "../store/wait/space-reclaimer.ts";
 import { checkSignal, timeoutOf, type WaitOptions } from "../store/wait/wait-options.ts";
 import { Waker } from "../store/wait/wait-queue.ts";
 import { type ChannelCalls, ENDED, Role } from "./calls.ts";
@@ -248,7 +248,7 @@ export class Outbox {
     const code = this.#sendSmall(value, delayMs);
     if (code === 1) return true;
     if (code === 0) return false;
-    if (typeof code === "number" && !SpaceReclaimer.isOutOfSpace(code)) throw this.#failure(code);
+    if (typeof code === "number" && !isOutOfSpace(code)) throw this.#failure(code);
     // `put` reclaims space if the store is full.
     const ref = this.#store.put(value);
     const sent = this.sendObject(0, ref, delayMs);
@@ -303,7 +303,7 @@ export class Outbox {
       if (code === 1) return this.#sent(count);
       if (typeof code !== "number") {
         this.#await(batch, code);
-      } else if (code === 0 ? this.#throwsWhenFull : !SpaceReclaimer.isOutOfSpace(code)) {
+      } else if (code === 0 ? this.#throwsWhenFull : !isOutOfSpace(code)) {
         const error = code === 0 ? fullError() : this.#failure(code);
         batch.drop();
         throw error;
@@ -435,7 +435,7 @@ export class Outbox {
     if (this.#row === 0) this.#row = this.calls.join(Role.SENDER);
     const code = batch.send(this.#row);
     if (typeof code !== "number") this.#await(batch, code);
-    else if (SpaceReclaimer.isOutOfSpace(code)) this.#await(batch, this.#reclaimSpace(batch));
+    else if (isOutOfSpace(code)) this.#await(batch, this.#reclaimSpace(batch));
     else if (code === 0 && this.#throwsWhenFull) throw fullError();
     else if (this.#check(code) === 1) this.#dequeue(batch);
     return code === 1;

@@ -82,3 +82,8 @@ export function isFull(error: unknown): boolean {
 export function lacksRoom(error: unknown): boolean {
   return isFull(error) || error instanceof errors.SpillError;
 }
+
+/** Whether `code` is a shortage that reclaiming space may be able to fix. */
+export function isOutOfSpace(code: number): boolean {
+  return code === Code.STORE_FULL || code === Code.TABLE_FULL || code === Code.NO_SPACE || code === Code.SPILL_LIMIT;
+}

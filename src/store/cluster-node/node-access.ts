@@ -1,4 +1,5 @@
 import { Code, ItemFlag, PeerPin, ServerChange } from "../../native/code.ts";
+import { isOutOfSpace } from "../../native/failure.ts";
 import { Exchange, Home, Item, setU64, u64 } from "../../native/layout.ts";
 import { type Destination, Receive, type Transfer } from "../../native/receive.ts";
 import { packRefs, REF_WORDS, type RefId, writeRef } from "../../native/ref-id.ts";
@@ -12,7 +13,7 @@ import { objectInfoOf } from "../admin/object-info.ts";
 import type { Refs } from "../refs.ts";
 import { nodeAt, packHome, type RemoteRef, RemoteRows, remoteRef, toRefList } from "../remote/remote-refs.ts";
 import { UPLOAD_PROGRESS_INTERVAL_MS } from "../timeouts.ts";
-import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
+import type { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import { OVERFLOWS, type SpaceOptions } from "../wait/wait-options.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
 import type { Exports } from "../write/exports.ts";
@@ -214,7 +215,7 @@ export class NodeAccess {
   async receive(ref: RefId, layout: ArrivingLayout, options: SpaceOptions): Promise<ArrivingObject> {
     const object = new ArrivingObject(this.#segment, ref, layout);
     let code = object.create();
-    if (SpaceReclaimer.isOutOfSpace(code)) {
+    if (isOutOfSpace(code)) {
       const bytes = layout.buffers.reduce((sum, length) => sum + length, layout.inband);
       const wait = { [OVERFLOWS]: this.#segment.spills, ...options };
       code = await this.#deps.reclaimer.reclaimAsync(onDisk => object.create(onDisk), bytes, wait);

@@ -4,13 +4,13 @@ import { retryAfterImport } from "../../codec/automatic/pending-import.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { Code } from "../../native/code.ts";
+import { isOutOfSpace } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { areRefs, formatTarget, type Target, targetOf } from "../target.ts";
 import { GET_SYNC_TIMEOUT_MS } from "../timeouts.ts";
 import type { Readiness } from "../wait/readiness.ts";
-import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import { BlockingCall } from "../wait/thread-waits.ts";
 import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-options.ts";
 import type { Wait, WaitQueue } from "../wait/wait-queue.ts";
@@ -243,7 +243,7 @@ export class PendingReads {
     while (code !== undefined) {
       // The name may have been rebound in the meantime.
       if (code === Code.LOST && read.spilled !== undefined && this.#resolver.isRebound(target, read.spilled)) code = 0;
-      const isFull = SpaceReclaimer.isOutOfSpace(code) || code === Code.NO_VIEW;
+      const isFull = isOutOfSpace(code) || code === Code.NO_VIEW;
       if (code < 0 && !isFull && code !== Code.FREED && code !== Code.NOT_SEALED) {
         throw this.#segment.failure(code, formatTarget(target), true);
       }

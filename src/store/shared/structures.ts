@@ -1,5 +1,6 @@
 import type { ProcessId } from "../../base/system/process-id.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
+import { isOutOfSpace } from "../../native/failure.ts";
 import { Process, processAt, Structure, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { LiveBytes } from "../../native/views.ts";
@@ -10,7 +11,7 @@ import { coalesced } from "../../runtime/time/clock.ts";
 import type { Refs } from "../refs.ts";
 import { bytesOfStructure, kindName, StructureKind } from "../structure-name.ts";
 import { STRUCTURE_POLL_MS, STRUCTURE_RESTORE_TIMEOUT_MS } from "../timeouts.ts";
-import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
+import type { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { WaitQueue, Waker } from "../wait/wait-queue.ts";
 import { laterFormatError, STRUCTURE_VERSION, structureVersion } from "./format-versions.ts";
@@ -102,8 +103,8 @@ export class SharedStructures {
       this.segment.check(code === Code.STORE_FULL ? this.#reclaimer.reclaim(restore, 0) : code, name);
       code = attempt();
     }
-    if (code === Code.NOT_FOUND || (layout.isOptional && SpaceReclaimer.isOutOfSpace(code))) return undefined;
-    if (SpaceReclaimer.isOutOfSpace(code)) code = this.#reclaimer.reclaim(attempt, layout.bytes);
+    if (code === Code.NOT_FOUND || (layout.isOptional && isOutOfSpace(code))) return undefined;
+    if (isOutOfSpace(code)) code = this.#reclaimer.reclaim(attempt, layout.bytes);
     const token = this.segment.check(code, name);
     const buffer = this.segment.view(u64(row, Structure.at), u64(row, Structure.bytes), u64(row, Structure.context));
     const version = layout.isVersioned === false ? STRUCTURE_VERSION : structureVersion(kind, buffer);

@@ -1,17 +1,14 @@
-import { type StoreError, StoreFullError, TableFullError } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
-import { formatBytes } from "../../base/units/size-text.ts";
 import type { Governor } from "../../gc/governor.ts";
-import { Code, Shortage } from "../../native/code.ts";
-import { isFull } from "../../native/failure.ts";
+import { Code } from "../../native/code.ts";
+import { isFull, isOutOfSpace } from "../../native/failure.ts";
 import { withNormalLockWaits } from "../../native/lock-waits.ts";
 import type { Segment } from "../../native/segment.ts";
 import { coalesced, now } from "../../runtime/time/clock.ts";
-import { holderRows, holdersOf } from "../admin/holders.ts";
 import { statsOf } from "../admin/stats.ts";
-import { defaultPrivateViews } from "../options.ts";
 import { FULL_TIMEOUT_MS, OVERFLOW_DELAY_MS, SPACE_POLL_MS } from "../timeouts.ts";
 import { Overflow } from "./overflow.ts";
+import { ReclaimSteps } from "./reclaim-steps.ts";
 import { RefHolders } from "./ref-holders.ts";
 import { SpaceQueue } from "./space-queue.ts";
 import { SpaceReuse } from "./space-reuse.ts";
@@ -27,14 +24,6 @@ export interface SpaceSettings {
   readonly privateViews: number | undefined;
 }
 
-interface Steps {
-  readonly collects?: "shortage" | "waiter" | undefined;
-  /** When the wait began. */
-  readonly since?: number;
-  /** Weak pins are dropped only after other processes have had time to collect garbage. */
-  readonly endsWeakPins?: boolean;
-}
-
 /**
  * Reclaims space for an object that does not fit, after the core has grown the heap and evicted what it can:
  *
@@ -48,6 +37,9 @@ interface Steps {
  *
  * The same steps apply to a process over its quota, and to an object larger than the store, which goes to disk and may
  * hit the spill limit. A collection takes milliseconds, so step 2 comes first after a recent one.
+ *
+ * `ReclaimSteps` does steps 1, 2, 5 and 7 for every write. This class does the waiting. A blocking write waits in the core.
+ * An asynchronous one waits on the event loop, and skips step 3, which would block.
  */
 export class SpaceReclaimer {
   /** Reclaims space before the store is full. */
@@ -57,36 +49,24 @@ export class SpaceReclaimer {
   readonly #waits: WaitQueue;
   readonly #gc: Governor;
   readonly #fullTimeoutMs: number | undefined;
-  #privateViews: number | undefined;
-  // For error messages: the limit that stopped views from being moved to private memory, or "" if none did.
-  #privateLimit = "";
+  readonly #steps: ReclaimSteps;
   readonly #queue: SpaceQueue;
   readonly #refHolders: RefHolders;
   /** How many waiters got their space at the head of this thread's queue. */
   #servedCount = 0;
   /** The last wait for a file that failed: when its stall began, and when it gave up. */
   #stall = { since: 0, until: -Infinity };
-  // Result of the last spill pass, and its error if it failed.
-  #spillCode = 0;
-  #spillFailure: StoreError | undefined;
-  /** The core's explanation of why the last spill failed; empty if it succeeded. */
-  #spillReason = "";
 
   constructor(segment: Segment, waits: WaitQueue, gc: Governor, { fullTimeoutMs, privateViews }: SpaceSettings) {
     this.#segment = segment;
     this.#waits = waits;
     this.#gc = gc;
     this.#fullTimeoutMs = fullTimeoutMs;
-    this.#privateViews = privateViews;
+    this.#steps = new ReclaimSteps(segment, gc, privateViews);
     this.#queue = new SpaceQueue(segment);
     this.#refHolders = new RefHolders(segment);
     this.overflow = new Overflow(segment);
     this.reuse = new SpaceReuse(segment, gc, fullTimeoutMs ?? FULL_TIMEOUT_MS.usual);
-  }
-
-  /** Whether `code` is a shortage that `reclaim` may be able to fix. */
-  static isOutOfSpace(code: number): boolean {
-    return code === Code.STORE_FULL || code === Code.TABLE_FULL || code === Code.NO_SPACE || code === Code.SPILL_LIMIT;
   }
 
   /**
@@ -98,19 +78,19 @@ export class SpaceReclaimer {
     const needed = this.#spaceNeeded(bytes, largest);
     let code: number = Code.STORE_FULL;
     // Views move to private memory only after a collection, to avoid copying those that are garbage.
-    if (now() - this.#gc.at < RECENT_MS) code = this.#spill(attempt, needed === 0 ? attempt() : code, needed);
-    code = this.#steps(attempt, code, needed, { collects: "shortage" });
-    if (!SpaceReclaimer.isOutOfSpace(code)) return code;
+    if (now() - this.#gc.at < RECENT_MS) code = this.#steps.spill(attempt, needed === 0 ? attempt() : code, needed);
+    code = this.#steps.run(attempt, code, needed, { collects: "shortage" });
+    if (!isOutOfSpace(code)) return code;
     // Release what dead processes hold, then spill again: the collection may have made more objects spillable.
     core.plasmid_reap(at);
     // Count the other clients before retrying, not after: one could free space and exit between the two steps.
     const isAlone = core.plasmid_others(at) === 0;
-    const again = () => this.#steps(attempt, attempt(), needed);
+    const again = () => this.#steps.run(attempt, attempt(), needed);
     code = again();
-    if (SpaceReclaimer.isOutOfSpace(code)) code = this.#gc.retry("last-resort", again, code);
-    if (isAlone) code = this.#steps(attempt, code, needed, { endsWeakPins: true });
-    if (!SpaceReclaimer.isOutOfSpace(code)) return code;
-    if (isAlone && !this.#isUnannounced(code)) throw this.#full(code, bytes);
+    if (isOutOfSpace(code)) code = this.#gc.retry("last-resort", again, code);
+    if (isAlone) code = this.#steps.run(attempt, code, needed, { endsWeakPins: true });
+    if (!isOutOfSpace(code)) return code;
+    if (isAlone && !this.#steps.isUnannounced(code)) throw this.#steps.error(code, bytes);
     const ticket = this.#queue.join(bytes);
     try {
       code = this.#awaitOthers(() => this.#queue.attempt(ticket, attempt), code, needed, bytes);
@@ -146,10 +126,9 @@ export class SpaceReclaimer {
         // A holder that has collected recently ignores a request, so repeat it.
         this.#gc.requestFromOthers(extensions++ === 0 || counts !== undefined);
       }
-      const endsWeakPins = timedOut || now() - begin >= SPACE_POLL_MS;
-      const code = this.#steps(attempt, attempt(), needed, { endsWeakPins });
-      if (!SpaceReclaimer.isOutOfSpace(code)) return code;
-      if (timedOut) throw this.#full(code, bytes);
+      const code = this.#steps.run(attempt, attempt(), needed, { since: begin, endsWeakPins: timedOut || undefined });
+      if (!isOutOfSpace(code)) return code;
+      if (timedOut) throw this.#steps.error(code, bytes);
     }
   }
 
@@ -196,10 +175,7 @@ export class SpaceReclaimer {
       // The first poll runs on the caller's stack, which may still reference garbage.
       if (polls++ === 0) this.#waits.pollSoon();
       else code = write();
-      if (polls > 1 && this.overflow.awaitsFiles) {
-        const collects = polls === 2 || now() - this.#gc.at >= SPACE_POLL_MS ? "waiter" : undefined;
-        code = this.#steps(write, code, 0, { collects, since, endsWeakPins: now() - since >= SPACE_POLL_MS });
-      }
+      if (polls > 1 && this.overflow.awaitsFiles) code = this.#steps.runInPoll(write, code, 0, since, polls === 2);
       this.#segment.checkLock(code);
       if (!this.overflow.awaitsFiles) return true;
       this.#gc.requestFromOthers();
@@ -213,7 +189,7 @@ export class SpaceReclaimer {
     // A timeout that renews leaves it to `poll` to end the wait.
     const wait = options[RENEWS] ? { signal: options.signal } : options;
     if (this.overflow.awaitsFiles) await this.#waits.until(poll, wait);
-    if (code === Code.SPILL_LIMIT) throw this.#full(Code.STORE_FULL, bytes);
+    if (code === Code.SPILL_LIMIT) throw this.#steps.error(Code.STORE_FULL, bytes);
     this.overflow.warn(bytes);
     return code;
   }
@@ -255,17 +231,11 @@ export class SpaceReclaimer {
       this.#segment.check(core.plasmid_watch_space(at));
       if (!mayFit) return overflows();
       code = queuedAttempt();
-      if (!this.#queue.isFirst(ticket)) return !SpaceReclaimer.isOutOfSpace(code) || overflows();
-      if (SpaceReclaimer.isOutOfSpace(code) && polls++ === 0) {
-        // The current stack may still reference garbage, so defer the expensive steps to the next loop iteration.
-        code = this.#gc.retry("queued", queuedAttempt, code);
-        if (SpaceReclaimer.isOutOfSpace(code)) this.#waits.pollSoon();
-      } else {
-        const collects = polls === 2 || now() - this.#gc.at >= SPACE_POLL_MS ? "waiter" : undefined;
-        const endsWeakPins = now() - since >= SPACE_POLL_MS;
-        code = this.#steps(queuedAttempt, code, needed, { collects, since, endsWeakPins });
-      }
-      if (!SpaceReclaimer.isOutOfSpace(this.#segment.checkLock(code))) return true;
+      if (!this.#queue.isFirst(ticket)) return !isOutOfSpace(code) || overflows();
+      // The first poll runs on the caller's stack, which may still reference garbage.
+      if (isOutOfSpace(code) && polls++ === 0) this.#waits.pollSoon();
+      else code = this.#steps.runInPoll(queuedAttempt, code, needed, since, polls === 2);
+      if (!isOutOfSpace(this.#segment.checkLock(code))) return true;
       this.#gc.requestFromOthers();
       if (overflows()) return true;
       // Retry periodically: if the first waiter stays idle, the core assumes it is stopped and serves the next one.
@@ -278,8 +248,8 @@ export class SpaceReclaimer {
       isRenewed = options[RENEWS] === true && served !== this.progress;
       if (isRenewed) return undefined;
       core.plasmid_reap(at);
-      code = this.#steps(queuedAttempt, queuedAttempt(), needed, { collects: "waiter", since, endsWeakPins: true });
-      return SpaceReclaimer.isOutOfSpace(code) ? this.#full(code, bytes) : undefined;
+      code = this.#steps.run(queuedAttempt, queuedAttempt(), needed, { collects: "waiter", since, endsWeakPins: true });
+      return isOutOfSpace(code) ? this.#steps.error(code, bytes) : undefined;
     };
     try {
       do {
@@ -311,15 +281,6 @@ export class SpaceReclaimer {
     this.#segment.core.plasmid_queue_served(this.#segment.at, 1);
   }
 
-  // Whether space can appear without a wake-up, and must be polled for. That is so when the file system or spill disk
-  // is full, because unrelated processes may free space there.
-  #isUnannounced(code: number): boolean {
-    return (
-      code === Code.NO_SPACE ||
-      (code === Code.STORE_FULL && this.#spillCode < 0 && this.#spillCode !== Code.SPILL_LIMIT)
-    );
-  }
-
   #leave(ticket: number): void {
     if (this.#queue.leave(ticket)) this.#waits.pollSoon();
     for (const waker of this.#queue.unpark()) this.#waits.watchAnything(waker);
@@ -331,7 +292,7 @@ export class SpaceReclaimer {
   // Returns the heap space needed, which is 0 for an object that goes straight to disk.
   #spaceNeeded(bytes: number, largest: number): number {
     if (this.#segment.spills && largest > statsOf(this.#segment).capacity) return 0;
-    if (this.#neverFits(bytes)) throw this.#full(Code.STORE_FULL, bytes);
+    if (this.#neverFits(bytes)) throw this.#steps.error(Code.STORE_FULL, bytes);
     return bytes;
   }
 
@@ -339,93 +300,4 @@ export class SpaceReclaimer {
     const { capacity, quota } = statsOf(this.#segment);
     return bytes > capacity || (quota > 0 && bytes > quota);
   }
-
-  // Runs the steps that need no other process, for as long as `attempt` fails. `code` is its last result.
-  #steps(attempt: () => number, code: number, needed: number, { collects, since, endsWeakPins }: Steps = {}): number {
-    let last = code;
-    if (collects !== undefined && SpaceReclaimer.isOutOfSpace(last))
-      last = this.#gc.retry(collects, attempt, last, since);
-    for (;;) {
-      last = this.#privatize(attempt, this.#spill(attempt, last, needed));
-      if (!endsWeakPins || !SpaceReclaimer.isOutOfSpace(last) || !this.#endWeakPins(last)) return last;
-      last = attempt();
-    }
-  }
-
-  // Drops a batch of the pins that exited processes left by serializing refs to JSON. Returns false if none would help.
-  #endWeakPins(code: number): boolean {
-    const end = (shortage: number) => this.#segment.core.plasmid_end_weak_pins(this.#segment.at, shortage) > 0;
-    if (code === Code.TABLE_FULL) return end(Shortage.SLOTS);
-    if (code === Code.SPILL_LIMIT) return end(Shortage.DISK);
-    const isDiskFull = this.#spillCode === Code.SPILL_LIMIT || this.#spillCode === Code.SPILL;
-    return end(Shortage.MEMORY) || (isDiskFull && end(Shortage.DISK));
-  }
-
-  // Moves views to private memory in batches and retries, until that frees nothing more.
-  #privatize(attempt: () => number, code: number): number {
-    const { core, at } = this.#segment;
-    let last = code;
-    this.#privateLimit = "";
-    while (last === Code.STORE_FULL || last === Code.NO_SPACE) {
-      // Computed only now, because it reads several files.
-      this.#privateViews ??= defaultPrivateViews();
-      const freed = core.plasmid_privatize(at, this.#privateViews);
-      if (freed === Code.NO_MEMORY) this.#privateLimit = String(core.plasmid_detail());
-      if (freed <= 0) return last;
-      last = attempt();
-    }
-    return last;
-  }
-
-  // Spills objects in batches and retries, until that frees nothing more.
-  #spill(attempt: () => number, code: number, needed: number): number {
-    const { core, at } = this.#segment;
-    let last = code;
-    while (last === Code.STORE_FULL || last === Code.NO_SPACE) {
-      const freed = core.plasmid_spill(at, needed);
-      if (freed === Code.LOCK_TIMEOUT) return freed;
-      this.#spillCode = freed;
-      this.#spillReason = freed < 0 ? String(core.plasmid_detail()) : "";
-      this.#spillFailure = freed < 0 ? this.#segment.failure(freed) : undefined;
-      if (freed <= 0) return last;
-      last = attempt();
-    }
-    return last;
-  }
-
-  #full(code: number, bytes: number): Error {
-    const failed = code === Code.SPILL_LIMIT ? undefined : this.#spillFailure;
-    if (failed !== undefined && this.#spillCode !== Code.SPILL_LIMIT) return failed;
-    if (code === Code.NO_SPACE) return this.#segment.failure(code);
-    const { name } = this.#segment;
-    const rows = holderRows(this.#segment);
-    const { largest, quota, charged, capacity, used, maxObjects } = statsOf(this.#segment);
-    if (code === Code.TABLE_FULL) {
-      const what = `the store's object table is full: its limit is ${maxObjects} objects (maxObjects)`;
-      return new TableFullError(what, { store: name }, holdersOf(rows));
-    }
-    // The drafts of the first row are the evictable objects.
-    const available = capacity - used + rows[0]!.draft.bytes;
-    // With a quota or a full disk, only the core's detail message says which limit was hit.
-    const detailed = quota > 0 || code === Code.SPILL_LIMIT;
-    const reason = detailed
-      ? String(this.#segment.core.plasmid_detail())
-      : `the store is full (capacity ${formatBytes(capacity)}${fragmentation(bytes, capacity, available, largest)})`;
-    const spilled = failed === undefined ? "" : `, and nothing more can be spilled (${this.#spillReason})`;
-    const what = `${reason}${spilled}${this.#privateLimit && `; ${this.#privateLimit} (option privateViews)`}`;
-    const share = quota > 0 ? { quota, charged } : undefined;
-    return new StoreFullError(what, { store: name }, bytes, largest, holdersOf(rows), share);
-  }
-}
-
-/** Large objects start and end at page boundaries, so an extent may have to be this much larger than its object. */
-const MAX_PADDING = 2 * 4096;
-
-/** Explains that `bytes` would fit if the free and evictable space were contiguous. Otherwise empty. */
-function fragmentation(bytes: number, capacity: number, available: number, largest: number): string {
-  const needed = bytes + MAX_PADDING;
-  if (bytes === 0 || available < needed || largest >= needed) return "";
-  // The space that a resize adds is contiguous. The extra MiB covers the padding for any page size.
-  const enough = Math.ceil((capacity + bytes) / 2 ** 20) + 1;
-  return `; ${formatBytes(available)} is available but fragmented, and a capacity of "${enough}MiB" would be enough`;
 }

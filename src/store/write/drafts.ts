@@ -2,6 +2,7 @@ import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
+import { isOutOfSpace } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
 import { DraftItem } from "../../object/draft-item.ts";
 import { Items } from "../../object/item.ts";
@@ -12,7 +13,7 @@ import type { Pointer } from "../../runtime/core/ffi.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
 import { PUT_ASYNC_TIMEOUT_MS } from "../timeouts.ts";
-import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
+import type { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import { UnreachableObjects } from "../wait/unreachable-objects.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import { Draft, type DraftHome, type View, type ViewFactory, type Views } from "./draft.ts";
@@ -107,7 +108,7 @@ export class Drafts implements DraftHome {
       return token;
     };
     this.#reclaimer.reuse.collect(bytes);
-    if (SpaceReclaimer.isOutOfSpace(attempt())) await this.#reclaimer.reclaimAsync(attempt, bytes, wait());
+    if (isOutOfSpace(attempt())) await this.#reclaimer.reclaimAsync(attempt, bytes, wait());
     // If no draft was created, the failure was not a lack of space. `allocate` handles or throws it.
     return draft ?? this.allocate(type, length, zero, options);
   }
@@ -137,7 +138,7 @@ export class Drafts implements DraftHome {
       return token;
     };
     this.#reclaimer.reuse.collect(bytes);
-    if (SpaceReclaimer.isOutOfSpace(attempt()))
+    if (isOutOfSpace(attempt()))
       await this.#reclaimer.reclaimAsync(attempt, bytes, { timeout: PUT_ASYNC_TIMEOUT_MS, ...wait() });
     // If no draft was created, the failure was not a lack of space. `#begin` handles or throws it.
     if (draft !== undefined) return draft;
@@ -179,7 +180,7 @@ export class Drafts implements DraftHome {
     const attempt = () => this.#core.plasmid_create(this.#at, item);
     // NO_VIEW means no address space for the draft's view. Collecting other views may free some.
     const found = code === Code.NO_VIEW ? this.#reclaimer.collect(attempt, code, true) : code;
-    const last = SpaceReclaimer.isOutOfSpace(found) ? this.#reclaimer.reclaim(attempt, bytes) : found;
+    const last = isOutOfSpace(found) ? this.#reclaimer.reclaim(attempt, bytes) : found;
     return this.segment.check(last, options?.name && JSON.stringify(options.name));
   }
 

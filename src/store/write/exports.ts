@@ -2,12 +2,13 @@ import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { wholeMsOption } from "../../base/units/duration.ts";
 import { ExportFlag } from "../../native/code.ts";
+import { isOutOfSpace } from "../../native/failure.ts";
 import { NO_PIN, type PinName } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import { type ExportOptions, isRefText, ObjectRef, parsedOriginOf, pinNameOf } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
 import type { Target } from "../target.ts";
-import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
+import type { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 
 const MAX_TTL_MS = 2 ** 32 - 1;
 
@@ -76,6 +77,6 @@ export class Exports {
     const ref = this.#refs.bind(target);
     const attempt = () => this.#segment.byRef.export(ref, flags, ttlMs);
     const code = attempt();
-    this.#segment.check(SpaceReclaimer.isOutOfSpace(code) ? this.#reclaimer.reclaim(attempt, 0) : code, String(target));
+    this.#segment.check(isOutOfSpace(code) ? this.#reclaimer.reclaim(attempt, 0) : code, String(target));
   }
 }

@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
-import { lacksRoom } from "../../native/failure.ts";
+import { isOutOfSpace, lacksRoom } from "../../native/failure.ts";
 import { withBriefLockWaits, withNormalLockWaits } from "../../native/lock-waits.ts";
 import type { Segment } from "../../native/segment.ts";
 import { privateCopy } from "../../object/encoded.ts";
@@ -11,7 +11,6 @@ import { now } from "../../runtime/time/clock.ts";
 import { nameOfBytes } from "../name.ts";
 import type { PutOptions } from "../options.ts";
 import { FULL_TIMEOUT_MS } from "../timeouts.ts";
-import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import { checkSignal, type WaitOptions } from "../wait/wait-options.ts";
 import type { WriteDeps } from "./deps.ts";
 import { versionBytes, withMergeAdvice } from "./merge-advice.ts";
@@ -76,7 +75,7 @@ export class ObjectWriter {
       }
       const items = new Items(objects);
       let code = putItems(segment, items.words, objects.length, condition);
-      if (SpaceReclaimer.isOutOfSpace(code)) code = this.#retry(items.words, objects.map(payloadBytes), condition);
+      if (isOutOfSpace(code)) code = this.#retry(items.words, objects.map(payloadBytes), condition);
       if (code < 0) throw putFailure(segment, code, name ?? failedName(objects, items));
       return items;
     } catch (error) {
@@ -95,7 +94,7 @@ export class ObjectWriter {
     if (bytes >= MIN_COLLECTING_BYTES) reclaimer.reuse.collectAndWait(bytes);
     item.set(bytes, options.name === undefined ? 0 : refs.writeName(options.name), flagsOf(options));
     let code = putItems(segment, item.at, 1, condition);
-    if (SpaceReclaimer.isOutOfSpace(code)) code = this.#retry(item.at, [bytes], condition);
+    if (isOutOfSpace(code)) code = this.#retry(item.at, [bytes], condition);
     if (code < 0) throw putFailure(segment, code, options.name);
     return item;
   }
@@ -115,7 +114,7 @@ export class ObjectWriter {
     const items = new Items([object]);
     const code = putItems(segment, items.words, 1);
     if (code >= 0) return this.refOf(items, 0, isBare);
-    if (ignores === "any failure" || SpaceReclaimer.isOutOfSpace(code)) return undefined;
+    if (ignores === "any failure" || isOutOfSpace(code)) return undefined;
     throw putFailure(segment, code);
   }
 
@@ -191,13 +190,13 @@ export class ObjectWriter {
     // Don't overtake puts that are waiting for a stuck lock. A server's puts never wait for it; they fail at once.
     let code = lock.error === undefined || lock.isServer ? withBriefLockWaits(attempt) : Code.LOCK_TIMEOUT;
     const awaitsLock = code === Code.LOCK_TIMEOUT && !lock.isServer;
-    if (awaitsLock || SpaceReclaimer.isOutOfSpace(code)) {
+    if (awaitsLock || isOutOfSpace(code)) {
       // Copy before waiting, because the next call reuses this memory.
       object.inband = object.inband.slice();
       if (!keepsBuffers) object.buffers = object.buffers.map(privateCopy);
     }
     if (awaitsLock) code = await this.#awaitLock(attempt, options, deadline);
-    if (SpaceReclaimer.isOutOfSpace(code)) {
+    if (isOutOfSpace(code)) {
       // While an update waits, other puts must not take the space of the version that it is based on.
       using _ = withNormalLockWaits(() => holdPrevious(refs, options[CONDITION]?.()));
       using retained = new DisposableStack();

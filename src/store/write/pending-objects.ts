@@ -1,4 +1,5 @@
 import { Code, ItemFlag } from "../../native/code.ts";
+import { isOutOfSpace } from "../../native/failure.ts";
 import { copyWords, REF_WORDS, type RefId, writeRef } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
@@ -10,7 +11,7 @@ import type { ObjectRef } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
 import { RemoteRows } from "../remote/remote-refs.ts";
 import type { LockGate } from "../wait/lock-gate.ts";
-import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
+import type { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import type { SpaceOptions } from "../wait/wait-options.ts";
 import type { WriteDeps } from "./deps.ts";
 import { type ObjectWriter, objectOf } from "./object-writer.ts";
@@ -122,11 +123,8 @@ export class PendingObjects {
       };
       const bytes = payloadBytes(object);
       let code = attempt();
-      if (overflows && SpaceReclaimer.isOutOfSpace(code)) code = this.#reclaimer.overflow.write(attempt, bytes) ?? code;
-      return this.#sealPromised(
-        ref,
-        SpaceReclaimer.isOutOfSpace(code) ? this.#reclaimer.reclaim(attempt, bytes, bytes) : code,
-      );
+      if (overflows && isOutOfSpace(code)) code = this.#reclaimer.overflow.write(attempt, bytes) ?? code;
+      return this.#sealPromised(ref, isOutOfSpace(code) ? this.#reclaimer.reclaim(attempt, bytes, bytes) : code);
     } finally {
       releaseParts(object);
     }
@@ -143,7 +141,7 @@ export class PendingObjects {
   #fulfilWhenFits(ref: ObjectRef, object: EncodedObject, options: SpaceOptions): boolean | Promise<boolean> {
     let items = itemsOf(ref, object);
     const code = this.#core.plasmid_create(this.#at, items.words);
-    if (!SpaceReclaimer.isOutOfSpace(code)) return this.#sealPromised(ref, code);
+    if (!isOutOfSpace(code)) return this.#sealPromised(ref, code);
     // Copy before waiting: the next call overwrites the exchange buffer, and the caller may reuse its buffers.
     object.inband = object.inband.slice();
     object.buffers = object.buffers.map(privateCopy);
@@ -168,7 +166,7 @@ export class PendingObjects {
     if (typeof encoded === "number" && encoded <= SMALL_BYTES) {
       this.#reclaimer.reuse.requestedBytes += encoded;
       const code = this.#segment.byRef.fulfil(ref, encoded);
-      if (!SpaceReclaimer.isOutOfSpace(code)) return this.#isFulfilled(ref, code);
+      if (!isOutOfSpace(code)) return this.#isFulfilled(ref, code);
     }
     const object = objectOf(this.#segment, encoded, ItemFlag.REMOTE);
     this.#reclaimer.reuse.collectAndWait(payloadBytes(object));

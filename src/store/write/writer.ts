@@ -3,7 +3,7 @@ import { InvalidArgumentError, TableFullError } from "../../base/errors.ts";
 import { Blobs } from "../../codec/blobs.ts";
 import { withPath } from "../../codec/wire/errors.ts";
 import { ItemFlag } from "../../native/code.ts";
-import { isFull } from "../../native/failure.ts";
+import { isFull, isOutOfSpace } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import { EncodedCopy } from "../../object/encoded.ts";
@@ -14,7 +14,7 @@ import type { ObjectRef } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
-import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
+import type { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import { UnreachableObjects } from "../wait/unreachable-objects.ts";
 import { checkSignal, type SpaceOptions, timeoutOf, within } from "../wait/wait-options.ts";
 import { versionBytes } from "./merge-advice.ts";
@@ -104,7 +104,7 @@ export class Writer {
   // Reclaims space and returns a token, or throws. Inside `put`, the closure would cost every call an allocation.
   #retrySmall(code: number, bytes: number): number {
     const attempt = () => this.#core.plasmid_put_small(this.#at, bytes);
-    return this.#segment.check(SpaceReclaimer.isOutOfSpace(code) ? this.#reclaimer.reclaim(attempt, bytes) : code);
+    return this.#segment.check(isOutOfSpace(code) ? this.#reclaimer.reclaim(attempt, bytes) : code);
   }
 
   /**
