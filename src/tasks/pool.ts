@@ -290,7 +290,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    */
   progress(): Progress {
     const { progress } = this.#host;
-    return { ...progress, waiting: progress.waiting + this.sender.heldTaskCount };
+    return { ...progress, waiting: progress.waiting + this.sender.deferredTaskCount };
   }
 
   /** @internal */

@@ -160,7 +160,7 @@ export const MEMORY_SAMPLE_INTERVAL_MS = 100;
 export const ACTOR_MESSAGE_POLL_MS = 2;
 
 /** How often a client that holds calls back checks whether other callers have left it more room. */
-export const HELD_CALL_POLL_MS = 100;
+export const DEFERRED_CALL_POLL_MS = 100;
 
 /** The window of calls sent ahead to a remote actor grows while replies arrive within this time, and halves if not. */
 export const ACTOR_WINDOW_MS = 50;

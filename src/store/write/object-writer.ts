@@ -1,6 +1,6 @@
-import { InvalidArgumentError } from "../../base/errors.ts";
+import { InvalidArgumentError, TableFullError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
-import { isOutOfSpace, lacksRoom } from "../../native/failure.ts";
+import { isFull, isOutOfSpace, lacksRoom } from "../../native/failure.ts";
 import { withBriefLockWaits, withNormalLockWaits } from "../../native/lock-waits.ts";
 import type { Segment } from "../../native/segment.ts";
 import { privateCopy } from "../../object/encoded.ts";
@@ -11,7 +11,7 @@ import { now } from "../../runtime/time/clock.ts";
 import { nameOfBytes } from "../name.ts";
 import type { PutOptions } from "../options.ts";
 import { FULL_TIMEOUT_MS } from "../timeouts.ts";
-import { checkSignal, type WaitOptions } from "../wait/wait-options.ts";
+import { checkSignal, type SpaceOptions, timeoutOf, type WaitOptions } from "../wait/wait-options.ts";
 import type { WriteDeps } from "./deps.ts";
 import { versionBytes, withMergeAdvice } from "./merge-advice.ts";
 import type { PartWriter } from "./part-writer.ts";
@@ -27,7 +27,7 @@ export interface MeasuredObject {
   readonly bytes: number;
 }
 
-/** Hands encoded objects to the core. In a full store, `write` blocks, `writeAsync` waits and `tryWrite` gives up. */
+/** Hands encoded objects to the core. `Writer` has a table of the methods. */
 export class ObjectWriter {
   readonly #deps: WriteDeps;
   readonly #smallItem: SmallItem;
@@ -118,8 +118,29 @@ export class ObjectWriter {
     throw putFailure(segment, code);
   }
 
-  /** Stores a call's arguments in a file at once. Returns undefined if that is not possible. */
-  overflow(object: EncodedObject): ObjectRef | undefined {
+  /** Returns a promise only if the store is full. With `blocks`, it then acts like `write`, but may overflow. */
+  writeWhenFits(object: EncodedObject, options: SpaceOptions, blocks: boolean): ObjectRef | Promise<ObjectRef> {
+    if (blocks) return this.#writeOrOverflow(object);
+    const write = () =>
+      this.tryWrite(object) ??
+      this.#retryAsync(object, { options, deadline: now() + timeoutOf(options), keepsBuffers: false });
+    return object.parts === undefined ? write() : this.parts.writeThen(object, options, write);
+  }
+
+  #writeOrOverflow(object: EncodedObject): ObjectRef {
+    try {
+      return this.refOf(this.write([{ ...object }]));
+    } catch (error) {
+      const since = now();
+      if (!isFull(error) || error instanceof TableFullError) throw error;
+      const ref = this.#overflow(object);
+      if (ref === undefined) throw this.#deps.reclaimer.overflow.explain(error, since);
+      return ref;
+    }
+  }
+
+  // Stores a call's arguments in a file at once. Returns undefined if that is not possible.
+  #overflow(object: EncodedObject): ObjectRef | undefined {
     const { segment, reclaimer } = this.#deps;
     const write = (object: EncodedObject) => {
       const items = new Items([object]);
@@ -166,7 +187,7 @@ export class ObjectWriter {
       // Optional parts may have taken the space that the object needs, so don't wait long before dropping them.
       const limited = object.fallback && { ...put, deadline: Math.min(put.deadline, now() + FULL_TIMEOUT_MS.usual) };
       withBriefLockWaits(() => reclaimer.reuse.collect(payloadBytes(object)));
-      return { ref: await this.retryAsync(object, limited ?? put), bytes: payloadBytes(object) };
+      return { ref: await this.#retryAsync(object, limited ?? put), bytes: payloadBytes(object) };
     } catch (error) {
       if (!lacksRoom(error) || !object.fallback) throw withMergeAdvice(error, segment, bytes);
     } finally {
@@ -175,8 +196,8 @@ export class ObjectWriter {
     return await this.writeAsync(object.fallback, put);
   }
 
-  /** Tries to store an object at once, and then whenever the lock or space becomes free. Its parts must be stored. */
-  async retryAsync(object: EncodedObject, { options, deadline, keepsBuffers }: AsyncPut): Promise<ObjectRef> {
+  // Tries to store an object at once, and then whenever the lock or space becomes free. Its parts must be stored.
+  async #retryAsync(object: EncodedObject, { options, deadline, keepsBuffers }: AsyncPut): Promise<ObjectRef> {
     const { segment, refs, reclaimer, lock } = this.#deps;
     const lengths = object.buffers.map(buffer => buffer.byteLength);
     let items!: Items;

@@ -1,9 +1,9 @@
 import { showValue } from "../../base/arguments.ts";
-import { InvalidArgumentError, TableFullError } from "../../base/errors.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import { Blobs } from "../../codec/blobs.ts";
 import { withPath } from "../../codec/wire/errors.ts";
 import { ItemFlag } from "../../native/code.ts";
-import { isFull, isOutOfSpace } from "../../native/failure.ts";
+import { isOutOfSpace } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import { EncodedCopy } from "../../object/encoded.ts";
@@ -30,18 +30,28 @@ const MIN_AWAITED_BYTES = 2 ** 20;
 /** A value on its way into the store: a private copy, then a promise while it waits for space, and finally its ref. */
 export type DeferredPut = EncodedCopy | Promise<ObjectRef> | ObjectRef;
 
+/**
+ * What `putWhenFits` does with a value. In a full store, "wait" returns a promise, and "block" blocks and throws like
+ * `put`, unless the value can overflow. "copy" stores nothing, and returns an `EncodedCopy`.
+ */
+export type PutMode = "wait" | "block" | "copy";
+
 export interface PutWhenFitsOptions extends SpaceOptions {
   /** Allows a `BareRef` to be returned for a small object. */
   readonly isBare?: boolean;
-  /** Whether to block and throw like `put` if the store is full, unless the value can overflow. */
-  readonly blocks?: boolean | undefined;
   /** See `EncodedObject`. */
   readonly isForLocalPool?: boolean | undefined;
 }
 
 /**
- * Encodes values, and passes them to `ObjectWriter`. If the store is full, `put`, `putIf` and `putMany` block,
- * `putAsync` and `putWhenFits` wait on the event loop, and `tryPut` gives up.
+ * Encodes values, and passes them to `ObjectWriter`. The methods differ in what they do if the store is full:
+ *
+ * | In a full store | Here | In `ObjectWriter` | For the message in the exchange buffer |
+ * | --- | --- | --- | --- |
+ * | blocks | `put`, `putIf`, `putMany` | `write` | `writeSmall` |
+ * | waits, and always returns a promise | `putAsync` | `writeAsync` | |
+ * | waits, and only then returns a promise | `putWhenFits` | `writeWhenFits` | |
+ * | gives up | `tryPut` | `tryWrite` | `tryWriteSmall` |
  *
  * A getter or reducer may use the store while its value is being encoded. Such a call finds the codec `busy`, and
  * goes through `reentrant`, which saves and restores the exchange buffer.
@@ -176,52 +186,26 @@ export class Writer {
 
   /**
    * Like `put`, but returns a promise and waits for space if the store is full. The caller may modify the value as soon
-   * as the call returns. If `admits` refuses the encoded size, returns an `EncodedCopy` instead of storing the
-   * value. Disposes of a value that is one.
+   * as the call returns. `modeFor` gets the encoded size. Disposes of a value that is an `EncodedCopy`.
    */
   putWhenFits(value: unknown, options: PutWhenFitsOptions): ObjectRef | Promise<ObjectRef>;
-  putWhenFits(value: unknown, options: PutWhenFitsOptions, admits?: (bytes: number) => boolean): DeferredPut;
-  putWhenFits(value: unknown, options: PutWhenFitsOptions, admits?: (bytes: number) => boolean): DeferredPut {
+  putWhenFits(value: unknown, options: PutWhenFitsOptions, modeFor?: (bytes: number) => PutMode): DeferredPut;
+  putWhenFits(value: unknown, options: PutWhenFitsOptions, modeFor?: (bytes: number) => PutMode): DeferredPut {
     const codec = this.#codec;
-    if (codec.busy) return codec.reentrant(() => this.putWhenFits(value, options, admits));
+    if (codec.busy) return codec.reentrant(() => this.putWhenFits(value, options, modeFor));
     try {
-      return this.#putWhenFits(codec.encodeSmall(value), options, admits);
+      const encoded = codec.encodeSmall(value);
+      const mode = modeFor?.(typeof encoded === "number" ? encoded : payloadBytes(encoded)) ?? "wait";
+      if (mode === "copy") return new EncodedCopy(objectOf(this.#segment, encoded, 0));
+      if (typeof encoded === "number") {
+        const token = this.#core.plasmid_put_small(this.#at, encoded);
+        if (token > 0) return options.isBare ? this.#refs.bare(token) : this.#refs.adopt(token);
+      }
+      const object = objectOf(this.#segment, encoded, 0);
+      if (options.isForLocalPool && object.references.length > 0) object.isForLocalPool = true;
+      return this.#objects.writeWhenFits(object, options, mode === "block");
     } finally {
       if (value instanceof EncodedCopy) value[Symbol.dispose]();
-    }
-  }
-
-  #putWhenFits(
-    encoded: number | EncodedValue,
-    options: PutWhenFitsOptions,
-    admits?: (bytes: number) => boolean,
-  ): DeferredPut {
-    if (admits?.(typeof encoded === "number" ? encoded : payloadBytes(encoded)) === false)
-      return new EncodedCopy(objectOf(this.#segment, encoded, 0));
-    if (typeof encoded === "number") {
-      const token = this.#core.plasmid_put_small(this.#at, encoded);
-      if (token > 0) return options.isBare ? this.#refs.bare(token) : this.#refs.adopt(token);
-    }
-    const object = objectOf(this.#segment, encoded, 0);
-    if (options.isForLocalPool && object.references.length > 0) object.isForLocalPool = true;
-    const objects = this.#objects;
-    if (options.blocks) return this.#writeOrOverflow(object);
-    const write = () =>
-      objects.tryWrite(object) ??
-      objects.retryAsync(object, { options, deadline: now() + timeoutOf(options), keepsBuffers: false });
-    return object.parts === undefined ? write() : objects.parts.writeThen(object, options, write);
-  }
-
-  #writeOrOverflow(object: EncodedObject): ObjectRef {
-    const objects = this.#objects;
-    try {
-      return objects.refOf(objects.write([{ ...object }]));
-    } catch (error) {
-      const since = now();
-      if (!isFull(error) || error instanceof TableFullError) throw error;
-      const ref = objects.overflow(object);
-      if (ref === undefined) throw this.#reclaimer.overflow.explain(error, since);
-      return ref;
     }
   }
 

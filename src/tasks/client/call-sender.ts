@@ -13,29 +13,27 @@ import type { Store } from "../../store/store.ts";
 import { OVERFLOWS } from "../../store/wait/wait-options.ts";
 import type { DeferredPut } from "../../store/write/writer.ts";
 import { discard, freeArguments, pendingRefs } from "../protocol/arguments.ts";
-import { ENTRIES_PER_CALL } from "../protocol/budget.ts";
 import { TaskCancelledError, TaskQueueFullError } from "../protocol/errors.ts";
 import { cancelledMessage, failureOf, rejectResults, requestedErrors, requestFailure } from "../protocol/failure.ts";
 import type { ActorAddress, ActorId } from "../protocol/messages.ts";
+import { ENTRIES_PER_CALL } from "../protocol/store-share.ts";
 import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
-import { ARGUMENT_SPACE_TIMEOUT_MS, CLOSE_SPACE_TIMEOUT_MS, DRAIN_POLL_MS, HELD_CALL_POLL_MS } from "../timeouts.ts";
-import { CallBudget } from "./call-budget.ts";
+import {
+  ARGUMENT_SPACE_TIMEOUT_MS,
+  CLOSE_SPACE_TIMEOUT_MS,
+  DEFERRED_CALL_POLL_MS,
+  DRAIN_POLL_MS,
+} from "../timeouts.ts";
+import { CallWindow } from "./call-window.ts";
 import { beforeReturn, currentCaller, currentContext } from "./context.ts";
 import { captureContext, withContext } from "./propagation.ts";
+import { isExemptSubmit } from "./reason-to-wait.ts";
 import { sharedMemoryMark, warnOfSharedMemory } from "./shared-memory.ts";
 
 /** Minimum number of outboxes before the idle ones are dropped. */
 const MIN_SWEEP = 64;
 
-const TASKS = -1;
-
-/** Ends the key of tasks that have a pending argument. */
-export const DEPENDENT = "dependent";
-
-/** `submit` never holds smaller arguments for lack of space, because the call's ref takes about as much. */
-const MIN_HELD_BYTES = 256;
-
-/** The arguments of a call, and their size. That is 0 for a call that does not count toward the budget. */
+/** The arguments of a call, and their size. That is 0 for a call that does not count toward the window. */
 interface Arguments {
   args: DeferredPut;
   readonly bytes: number;
@@ -44,27 +42,29 @@ interface Arguments {
 /** A task call, which returns a `T` to its caller. */
 export interface TaskRequest<T> {
   readonly name: string;
-  /** A caller's tasks with the same key are sent by priority, and then in order. */
+  /** A caller's tasks with the same key and the same `isDependent` are sent by priority, and then in order. */
   readonly key: string;
+  /** Whether an argument is pending. */
+  readonly isDependent: boolean;
   readonly priority: number;
   readonly signal: AbortSignal | undefined;
   readonly kind: "submit" | "submitAsync" | "run" | "map";
   /**
-   * Creates the refs of the results, and passes the call to `add`. A held call gets its `args` later. Except for
+   * Creates the refs of the results, and passes the call to `add`. A deferred call gets its `args` later. Except for
    * "submit", returns undefined if the object table has no room for the refs.
    */
   start(args: ObjectRef | undefined, add: (call: TaskCall) => void): T | undefined;
 }
 
 /** A call that is buffered in this process until there is room in the actor's queue and in the store. */
-interface HeldCall extends Arguments, Pick<MethodCall, "actorCall"> {
+interface DeferredCall extends Arguments, Pick<MethodCall, "actorCall"> {
   /** The name of the method or task. */
   readonly method: string;
   readonly priority?: number;
   /** Keeps the actor alive. */
   readonly actor?: ActorId;
   /** `send` returns false if the object table is full. */
-  readonly task?: { readonly results: readonly ObjectRef[]; send(args: ObjectRef, budget: CallBudget): boolean };
+  readonly task?: { readonly results: readonly ObjectRef[]; send(args: ObjectRef, window: CallWindow): boolean };
   readonly needs?: ObjectRef[] | undefined;
   /** A promise if the caller only needs the value. The call then uses no object table entry until it is sent. */
   readonly result: ObjectRef | PromiseWithResolvers<unknown>;
@@ -84,7 +84,6 @@ class SpaceWait {
   readonly signal = this.controller.signal;
   readonly timeoutMs = ARGUMENT_SPACE_TIMEOUT_MS;
   readonly [OVERFLOWS] = true;
-  blocks = false;
 
   constructor(
     readonly isBare: boolean,
@@ -92,23 +91,23 @@ class SpaceWait {
   ) {}
 }
 
-/** The calls from one caller to one actor, or its tasks with one key. */
+/** The calls from one caller to one actor, or its tasks of one kind. Either `actor` or `tasks` is set. */
 interface Outbox {
-  /** For tasks, the number is `TASKS` and the node is their key. */
-  readonly address: ActorAddress;
+  readonly actor?: ActorAddress;
+  readonly tasks?: Pick<TaskRequest<unknown>, "key" | "isDependent">;
   readonly caller: number;
-  budget: CallBudget;
-  /** The budget of the calls that have overtaken others, whose arguments were still pending. */
-  readyBudget?: CallBudget;
-  heldBytes: number;
-  held: HeldCall[];
-  /** Interrupts the wait of the first held call. */
+  window: CallWindow;
+  /** The window of the calls that have overtaken others, whose arguments were still pending. */
+  readyWindow?: CallWindow;
+  deferredBytes: number;
+  deferred: DeferredCall[];
+  /** Interrupts the wait of the first deferred call. */
   wake?: AbortController | undefined;
-  /** Aborts the first held call's wait for store space. Otherwise the store would keep reserving space for it. */
+  /** Aborts the first deferred call's wait for store space. Otherwise the store would keep reserving space for it. */
   spaceWait: SpaceWait;
-  /** Resolves once no call is held. */
+  /** Resolves once no call is deferred. */
   pumped?: Promise<void> | undefined;
-  /** Set while the budget `isDue`. Actor calls fail at this time, unless one is sent first. */
+  /** Set while the window `isDue`. Actor calls fail at this time, unless one is sent first. */
   deadline?: number | undefined;
 }
 
@@ -125,21 +124,21 @@ export interface SenderPool {
   /** Whether no task can be about to free store space. */
   isIdle(): boolean;
   runningCount(): Promise<number>;
-  /** Called when a task is no longer held. */
-  onUnheld(): void;
+  /** Called when a task is no longer deferred. */
+  onUndeferred(): void;
   /** Makes a drain wait for `work`. */
   track(work: Promise<void>): Promise<void>;
 }
 
-/** Sends a client's calls in order, and holds them back while an actor has too many or they would fill the store. */
+/** Sends a client's calls in order, and defers them while an actor has too many or they would fill the store. */
 export class CallSender {
-  heldTaskCount = 0;
+  deferredTaskCount = 0;
   readonly #pool: SenderPool;
   readonly #outboxes = new Map<string, Outbox>();
   #lastOutbox: Outbox | undefined;
   #sweepAt = MIN_SWEEP;
-  /** The held calls whose caller got a ref, by that ref's slot. */
-  readonly #bySlot = new Map<number, { readonly outbox: Outbox; readonly call: HeldCall }>();
+  /** The deferred calls whose caller got a ref, by that ref's slot. */
+  readonly #bySlot = new Map<number, { readonly outbox: Outbox; readonly call: DeferredCall }>();
   /** The size of the object table when it was last read. It can grow. */
   #maxObjects = 0;
   readonly #watched = new WeakSet<Store>();
@@ -151,11 +150,11 @@ export class CallSender {
   /** Returns a ref to the call's result, or without `needsRef` a promise for its value. @throws TaskQueueFullError */
   call(actor: ActorId, method: string, values: readonly unknown[], needsRef: boolean): ObjectRef | Promise<unknown> {
     const store = this.#pool.store();
-    const outbox = this.#outboxOf(actor.number, actor.node, actor.concurrency ?? 1);
+    const outbox = this.#outboxOfActor(actor);
     const list = withContext(values, captureContext());
     const pending = values.length === 0 ? values : pendingRefs(store, values);
     const needs = pending.length === 0 ? undefined : (pending as ObjectRef[]).map(ref => refsOf(store).borrow(ref));
-    if (needsRef && outbox.held.length > 0 && !this.#hasRoomForRefs(outbox))
+    if (needsRef && outbox.deferred.length > 0 && !this.#hasRoomForRefs(outbox))
       throw new TaskQueueFullError(this.#maxObjects / ENTRIES_PER_CALL, "actor refs");
     const { args, bytes } = this.#put(outbox, list);
     const actorCall = outbox.caller === 0 ? undefined : currentContext()!.call;
@@ -166,47 +165,51 @@ export class CallSender {
       if (entry !== undefined) return this.#run(store, outbox, call, entry);
     }
     const result = needsRef ? pendingOf(store).promise() : Promise.withResolvers<unknown>();
-    this.#hold(store, outbox, { method, actor, args, needs, result, bytes, actorCall });
+    this.#defer(store, outbox, { method, actor, args, needs, result, bytes, actorCall });
     return "promise" in result ? result.promise : result;
   }
 
-  /** Sends or holds a task call. Returns a promise if its refs are only created once it is sent. */
+  /** Sends or defers a task call. Returns a promise if its refs are only created once it is sent. */
   submit<T>(request: TaskRequest<T>, list: unknown, workers: number): T | Promise<T> {
-    const outbox = this.#outboxOf(TASKS, request.key, 1);
-    outbox.budget.concurrency = workers || 1;
+    const outbox = this.#outboxOfTasks(request);
+    outbox.window.concurrency = workers || 1;
     const { args, bytes } = isRef(list) ? { args: list, bytes: 0 } : this.#put(outbox, list, request.kind);
-    const started = isRef(args) ? request.start(args, this.#adder(outbox.budget, bytes)) : undefined;
-    return started ?? this.#holdTask(outbox, request, { args, bytes });
+    const started = isRef(args) ? request.start(args, this.#adder(outbox.window, bytes)) : undefined;
+    return started ?? this.#deferTask(outbox, request, { args, bytes });
   }
 
-  #adder(budget: CallBudget, bytes: number): (call: TaskCall) => void {
+  #adder(window: CallWindow, bytes: number): (call: TaskCall) => void {
     if (bytes === 0) return this.#pool.add;
     return call => {
       this.#pool.add(call);
       // `submit` blocks for a file, so the scheduler in this thread could not free those of finished calls meanwhile.
-      budget.add(call.results[0]!, bytes, bytes > budget.capacity && this.#pool.isHost() ? call.args : undefined);
+      window.add(call.results[0]!, bytes, bytes > window.capacity && this.#pool.isHost() ? call.args : undefined);
     };
   }
 
-  #holdTask<T>(outbox: Outbox, request: TaskRequest<T>, list: Arguments): T | Promise<T> {
+  #deferTask<T>(outbox: Outbox, request: TaskRequest<T>, list: Arguments): T | Promise<T> {
     const { name: method, kind, signal, priority } = request;
-    const { store, capacity } = outbox.budget;
+    const { store, capacity } = outbox.window;
     const { bytes } = list;
-    const hold = (result: HeldCall["result"], results: readonly ObjectRef[], start: TaskRequest<unknown>["start"]) => {
+    const defer = (
+      result: DeferredCall["result"],
+      results: readonly ObjectRef[],
+      start: TaskRequest<unknown>["start"],
+    ) => {
       // The context names the parent task.
-      const send = AsyncLocalStorage.bind((args: ObjectRef, budget: CallBudget) => {
+      const send = AsyncLocalStorage.bind((args: ObjectRef, window: CallWindow) => {
         if (currentContext()?.signal.aborted) throw cancelled(method);
-        return start(args, this.#adder(budget, bytes)) !== undefined;
+        return start(args, this.#adder(window, bytes)) !== undefined;
       });
-      this.heldTaskCount++;
-      return this.#hold(store, outbox, { ...list, method, priority, result, task: { results, send } });
+      this.deferredTaskCount++;
+      return this.#defer(store, outbox, { ...list, method, priority, result, task: { results, send } });
     };
     // `submitAsync` waits only beyond what the store could take, because the sent tasks may be waiting for its caller.
     const hasRoom = () =>
-      list.args instanceof EncodedCopy && outbox.heldBytes < capacity && this.#hasRoomForRefs(outbox);
+      list.args instanceof EncodedCopy && outbox.deferredBytes < capacity && this.#hasRoomForRefs(outbox);
     if (kind === "submit" || (kind === "submitAsync" && hasRoom())) {
       const refs = request.start(undefined, call =>
-        hold(call.results[0]!, call.results, (args, add) => {
+        defer(call.results[0]!, call.results, (args, add) => {
           add({ ...call, args: args! });
           return true;
         }),
@@ -214,7 +217,7 @@ export class CallSender {
       if (refs !== undefined) return refs;
     }
     const result = Promise.withResolvers<unknown>();
-    const call = hold(result, [], (args, add) => {
+    const call = defer(result, [], (args, add) => {
       const refs = request.start(args, add);
       if (refs !== undefined) result.resolve(refs);
       return refs;
@@ -224,31 +227,31 @@ export class CallSender {
     return result.promise.finally(signal && whenAborted(signal, cancel)) as Promise<T>;
   }
 
-  // Stores the arguments of a new call if the budget admits them, and otherwise copies them to private memory.
-  #put({ budget, spaceWait, held }: Outbox, list: unknown, kind?: TaskRequest<0>["kind"]): Arguments {
+  // Stores the arguments of a new call if the window admits them, and otherwise copies them to private memory.
+  #put({ window, spaceWait, deferred }: Outbox, list: unknown, kind?: TaskRequest<0>["kind"]): Arguments {
     let bytes = 0;
     const mark = sharedMemoryMark();
-    const args = valuesOf(budget.store).writer.putWhenFits(list, spaceWait, size => {
-      // The calls of a synchronous loop may exceed memory, so they go to disk if they can.
-      const isFree = kind === "submit" && (size < MIN_HELD_BYTES || attachmentOf(budget.store).segment.spills);
-      bytes = isFree ? 0 : size;
-      spaceWait.blocks = kind === "submit" && (isFree || bytes > budget.capacity || this.#pool.isIdle());
-      return held.length === 0 && (isFree || budget.admits(bytes));
+    const args = valuesOf(window.store).writer.putWhenFits(list, spaceWait, size => {
+      const isExempt = kind === "submit" && isExemptSubmit(size, attachmentOf(window.store).segment.spills);
+      bytes = isExempt ? 0 : size;
+      if (window.check({ bytes, isExempt, isBehindOthers: deferred.length > 0 }) !== undefined) return "copy";
+      // `submit` throws for a full store, unless a task may be about to free space.
+      return kind === "submit" && (isExempt || bytes > window.capacity || this.#pool.isIdle()) ? "block" : "wait";
     });
     warnOfSharedMemory(mark);
     return { args, bytes };
   }
 
-  /** Cancels the held call with this result. Returns false if there is none. */
+  /** Cancels the deferred call with this result. Returns false if there is none. */
   cancel(result: ObjectRef): boolean {
     const found = this.#find(result);
     if (found !== undefined) this.#cancel(found.outbox, found.call, cancelled(found.call.method));
     return found !== undefined;
   }
 
-  #cancel(outbox: Outbox, call: HeldCall, error: Error): void {
+  #cancel(outbox: Outbox, call: DeferredCall, error: Error): void {
     this.#fail(outbox, call, error);
-    if (outbox.held[0] !== call) return;
+    if (outbox.deferred[0] !== call) return;
     outbox.wake?.abort();
     outbox.spaceWait.controller.abort();
     outbox.spaceWait = new SpaceWait(outbox.spaceWait.isBare, outbox.spaceWait.isForLocalPool);
@@ -256,29 +259,30 @@ export class CallSender {
 
   failTasks(errorOf: (task: string) => Error): void {
     for (const outbox of this.#outboxes.values())
-      for (const call of outbox.held) if (call.task && !call.isDone) this.#cancel(outbox, call, errorOf(call.method));
+      for (const call of outbox.deferred)
+        if (call.task && !call.isDone) this.#cancel(outbox, call, errorOf(call.method));
   }
 
-  /** Cancels the held tasks, as a closing pool cancels the sent ones, and flushes the held actor calls. */
+  /** Cancels the deferred tasks, as a closing pool cancels the sent ones, and flushes the deferred actor calls. */
   close(): Promise<number> | undefined {
     this.failTasks(task => cancelled(task, `the pool of task "${task}" was closed`));
     return this.flush();
   }
 
   /**
-   * Sends the calls that are held for one actor or for all, like those of a task that has returned. Returns a promise if any were held. That
+   * Sends the calls that are deferred for one actor or for all, like those of a task that has returned. Returns a promise if any were deferred. That
    * resolves to the number that are left, once none has been sent for `CLOSE_SPACE_TIMEOUT_MS`.
    */
   flush(actor?: ActorAddress): Promise<number> | undefined {
-    const applies = ({ address: { number, node }, held }: Outbox) =>
-      held.length > 0 && (actor === undefined ? number !== TASKS : number === actor.number && node === actor.node);
+    const applies = (outbox: Outbox) =>
+      outbox.deferred.length > 0 && outbox.actor !== undefined && isSameActor(outbox.actor, actor ?? outbox.actor);
     const outboxes = [...this.#outboxes.values().filter(applies)];
-    const calls = outboxes.flatMap(({ held }) => held);
+    const calls = outboxes.flatMap(({ deferred }) => deferred);
     for (const outbox of outboxes) void this.#hurry(outbox);
     return calls.length === 0 ? undefined : this.#whenSent(calls);
   }
 
-  async #whenSent(calls: HeldCall[]): Promise<number> {
+  async #whenSent(calls: DeferredCall[]): Promise<number> {
     for (let [left, since] = [calls, now()]; ; await sleep(DRAIN_POLL_MS)) {
       const { length } = left;
       left = left.filter(({ isDone }) => !isDone);
@@ -289,56 +293,73 @@ export class CallSender {
 
   /** Forgets the calls that were sent to a store that the server has since replaced. */
   onNewStore(): void {
-    for (const outbox of this.#outboxes.values())
-      outbox.budget = this.#newBudget(outbox.address, outbox.budget.concurrency);
+    for (const outbox of this.#outboxes.values()) outbox.window = this.#newWindow(outbox, outbox.window.concurrency);
   }
 
-  #find(result: ObjectRef): { outbox: Outbox; call: HeldCall } | undefined {
+  #find(result: ObjectRef): { outbox: Outbox; call: DeferredCall } | undefined {
     const found = this.#bySlot.get(result.slot);
     return found && resultsOf(found.call).some(ref => result.equals(ref)) ? found : undefined;
   }
 
-  #outboxOf(number: number, node: string | undefined, concurrency: number): Outbox {
-    const caller = currentCaller();
+  #outboxOfActor(actor: ActorId): Outbox {
     const last = this.#lastOutbox;
-    if (last?.caller === caller && last.address.number === number && last.address.node === node) return last;
-    const key = `${number} ${node} ${caller}`;
+    if (last?.caller === currentCaller() && last.actor !== undefined && isSameActor(last.actor, actor)) return last;
+    // The outbox must not retain the id, which keeps the actor alive.
+    const { number, node, concurrency } = actor;
+    return this.#open(
+      `actor ${number} ${node}`,
+      { actor: { number, ...(node !== undefined && { node }) } },
+      concurrency,
+    );
+  }
+
+  #outboxOfTasks({ key, isDependent }: TaskRequest<unknown>): Outbox {
+    const last = this.#lastOutbox;
+    if (last?.caller === currentCaller() && last.tasks?.key === key && last.tasks.isDependent === isDependent)
+      return last;
+    return this.#open(`tasks ${key} ${isDependent}`, { tasks: { key, isDependent } });
+  }
+
+  // Returns the current caller's outbox with this name, and creates it if necessary.
+  #open(name: string, { actor, tasks }: Pick<Outbox, "actor" | "tasks">, concurrency = 1): Outbox {
+    const caller = currentCaller();
+    const key = `${caller} ${name}`;
     if (!this.#outboxes.has(key)) {
       if (this.#outboxes.size >= this.#sweepAt) this.#sweep();
-      const address = { number, ...(node !== undefined && { node }) };
-      const budget = this.#newBudget(address, concurrency);
-      const spaceWait = new SpaceWait(number === TASKS && this.#pool.isHost(), this.#pool.isLocal());
-      this.#outboxes.set(key, { address, caller, held: [], heldBytes: 0, budget, spaceWait });
+      const window = this.#newWindow({ actor }, concurrency);
+      const spaceWait = new SpaceWait(tasks !== undefined && this.#pool.isHost(), this.#pool.isLocal());
+      this.#outboxes.set(key, { actor, tasks, caller, deferred: [], deferredBytes: 0, window, spaceWait });
     }
     this.#lastOutbox = this.#outboxes.get(key)!;
     return this.#lastOutbox;
   }
 
-  #newBudget({ number }: ActorAddress, concurrency: number): CallBudget {
-    const budget = new CallBudget(this.#pool.store(), number === TASKS ? Infinity : this.#pool.limit());
-    return Object.assign(budget, { concurrency });
+  // `PoolClient` applies the option `queue` to tasks, because it counts all of them together.
+  #newWindow({ actor }: Pick<Outbox, "actor">, concurrency: number): CallWindow {
+    const window = new CallWindow(this.#pool.store(), actor === undefined ? Infinity : this.#pool.limit());
+    return Object.assign(window, { concurrency });
   }
 
   #sweep(): void {
-    for (const [key, { held, budget }] of this.#outboxes)
-      if (held.length + budget.prune() === 0) this.#outboxes.delete(key);
+    for (const [key, { deferred, window }] of this.#outboxes)
+      if (deferred.length + window.prune() === 0) this.#outboxes.delete(key);
     this.#sweepAt = Math.max(MIN_SWEEP, 2 * this.#outboxes.size);
   }
 
-  // A held call's ref also takes a table entry, so accept no more calls than the table could hold once they are sent.
-  #hasRoomForRefs({ budget }: Outbox): boolean {
-    const fits = () => (this.#bySlot.size + budget.calls) * ENTRIES_PER_CALL < this.#maxObjects;
+  // A deferred call's ref also takes a table entry, so accept no more calls than the table could hold once they are sent.
+  #hasRoomForRefs({ window }: Outbox): boolean {
+    const fits = () => (this.#bySlot.size + window.calls) * ENTRIES_PER_CALL < this.#maxObjects;
     if (fits()) return true;
-    budget.prune();
-    const maxObjects = attempt(() => gateOf(budget.store).tryNow(store => store.stats().maxObjects));
+    window.prune();
+    const maxObjects = attempt(() => gateOf(window.store).tryNow(store => store.stats().maxObjects));
     this.#maxObjects = maxObjects ?? this.#maxObjects;
     return maxObjects === undefined || fits();
   }
 
-  #submit({ address, caller, budget }: Outbox, call: StoredCall, result: ObjectRef): ObjectRef {
+  #submit({ actor, caller, window }: Outbox, call: StoredCall, result: ObjectRef): ObjectRef {
     const { method, args, needs, bytes, actorCall } = call;
-    this.#pool.send(address, { method, args, needs, result, actorCall, caller });
-    budget.add(result, bytes);
+    this.#pool.send(actor!, { method, args, needs, result, actorCall, caller });
+    window.add(result, bytes);
     return result;
   }
 
@@ -351,49 +372,50 @@ export class CallSender {
     }
   }
 
-  #hold(store: Store, outbox: Outbox, call: HeldCall): HeldCall {
+  #defer(store: Store, outbox: Outbox, call: DeferredCall): DeferredCall {
     for (const { slot } of resultsOf(call)) this.#bySlot.set(slot, { outbox, call });
-    outbox.heldBytes += call.bytes;
+    outbox.deferredBytes += call.bytes;
     if (call.args instanceof EncodedCopy) call.retained = call.args.retained;
-    // Release held calls before the pool's own listener runs, because that one forwards them to the actor.
+    // Release deferred calls before the pool's own listener runs, because that one forwards them to the actor.
     if (!this.#watched.has(store)) attachmentOf(store).pendingReads.beforeBlocking.unshift(this.#beforeBlocking);
     this.#watched.add(store);
-    // Send held calls before the task returns: its worker may then stop, and its caller may assume that they were made.
+    // Send deferred calls before the task returns: its worker may then stop, and its caller may assume that they were made.
     beforeReturn(outbox, () => this.#hurry(outbox));
     // The first call may already be waiting for space, so it keeps its place.
-    const { held } = outbox;
-    const isBehind = (at: number) => at > 0 && held[at]!.priority! < call.priority!;
-    held.splice(call.priority ? partitionPoint(held.length, isBehind) : held.length, 0, call);
+    const { deferred } = outbox;
+    const isBehind = (at: number) => at > 0 && deferred[at]!.priority! < call.priority!;
+    deferred.splice(call.priority ? partitionPoint(deferred.length, isBehind) : deferred.length, 0, call);
     outbox.pumped ??= this.#pool.track(this.#pump(outbox));
     return call;
   }
 
-  #unhold(outbox: Outbox, call: HeldCall): void {
+  #settle(outbox: Outbox, call: DeferredCall): void {
     call.isDone = true;
     for (const { slot } of resultsOf(call)) this.#bySlot.delete(slot);
-    outbox.heldBytes -= call.bytes;
+    outbox.deferredBytes -= call.bytes;
     for (const ref of call.retained ?? []) ref[Symbol.dispose]();
     if (call.task === undefined) return;
-    this.heldTaskCount--;
-    this.#pool.onUnheld();
+    this.deferredTaskCount--;
+    this.#pool.onUndeferred();
   }
 
   // Returns a promise if some calls still have to wait.
   #hurry(outbox: Outbox): Promise<void> | undefined {
-    if (outbox.held.length === 0) return undefined;
-    outbox.budget.isDue = true;
+    if (outbox.deferred.length === 0) return undefined;
+    outbox.window.isDue = true;
     outbox.deadline = now() + ARGUMENT_SPACE_TIMEOUT_MS;
     this.#advance(outbox);
     outbox.wake?.abort();
-    return outbox.held.length === 0 ? undefined : outbox.pumped;
+    return outbox.deferred.length === 0 ? undefined : outbox.pumped;
   }
 
   readonly #beforeBlocking = (refs: readonly ObjectRef[]): void => {
     for (const ref of refs) {
       const outbox = this.#find(ref)?.outbox;
-      // The awaited call may depend on calls that other outboxes hold.
+      // The awaited call may depend on calls that are deferred in other outboxes.
       for (const other of this.#outboxes.values())
-        if (other !== outbox && !other.budget.sent.some(({ result }) => result.equals(ref))) this.#advance(other, true);
+        if (other !== outbox && !other.window.groups.some(({ result }) => result.equals(ref)))
+          this.#advance(other, true);
       if (outbox !== undefined) this.#release(outbox, ref);
       if (this.#find(ref) === undefined) continue;
       const what = "getSync would deadlock: the call waits for store space, and cannot be sent meanwhile";
@@ -401,9 +423,9 @@ export class CallSender {
     }
   };
 
-  // Sends the held calls up to the one with the result `last`.
+  // Sends the deferred calls up to the one with the result `last`.
   #release(outbox: Outbox, last: ObjectRef): void {
-    for (const call of outbox.held) {
+    for (const call of outbox.deferred) {
       call.isReleased = true;
       if (call === this.#find(last)?.call) break;
     }
@@ -412,10 +434,10 @@ export class CallSender {
   }
 
   async #pump(outbox: Outbox): Promise<void> {
-    while (outbox.held.length > 0) {
+    while (outbox.deferred.length > 0) {
       outbox.wake = new AbortController();
       const { signal } = outbox.wake;
-      const call = outbox.held[0]!;
+      const call = outbox.deferred[0]!;
       try {
         if (call.args instanceof Promise) call.args = await race(call.args, { signal });
         else await this.#awaitRoom(outbox, signal);
@@ -427,81 +449,80 @@ export class CallSender {
     outbox.wake = undefined;
     outbox.pumped = undefined;
     outbox.deadline = undefined;
-    outbox.budget.isDue = false;
+    outbox.window.isDue = false;
   }
 
   async #awaitRoom(outbox: Outbox, signal: AbortSignal): Promise<void> {
     await nextTurn();
-    const { budget, held } = outbox;
-    const [next] = held;
-    if (next === undefined || budget.admits(next.bytes)) return;
-    const results = budget.sent.map(({ result }) => result);
+    const { window, deferred } = outbox;
+    const [next] = deferred;
+    if (next === undefined || window.check({ bytes: next.bytes }) === undefined) return;
+    const results = window.groups.map(({ result }) => result);
     // An error, such as a lost result, is for the reader of that result.
-    const waiting = budget.store.wait(results, { count: 1, signal, timeoutMs: HELD_CALL_POLL_MS });
-    await waiting.catch(() => pause(HELD_CALL_POLL_MS, signal));
-    if (budget.prune() < results.length) return;
+    const waiting = window.store.wait(results, { count: 1, signal, timeoutMs: DEFERRED_CALL_POLL_MS });
+    await waiting.catch(() => pause(DEFERRED_CALL_POLL_MS, signal));
+    if (window.prune() < results.length) return;
     // The deadline breaks a deadlock: the actor may be awaiting a task that cannot return until these calls are sent.
     if (next.task === undefined && now() >= (outbox.deadline ?? Infinity)) {
-      const error = new TaskQueueFullError(budget.calls, "stalled actor");
-      for (const call of held.splice(0)) this.#fail(outbox, call, error);
+      const error = new TaskQueueFullError(window.calls, "stalled actor");
+      for (const call of deferred.splice(0)) this.#fail(outbox, call, error);
     }
-    if (next.task !== undefined && outbox.address.node!.endsWith(DEPENDENT)) await this.#sendReady(outbox, signal);
-    await this.#widenIfStalled(budget, next, signal);
+    if (next.task !== undefined && outbox.tasks!.isDependent) await this.#sendReady(outbox, signal);
+    await this.#widenIfStalled(window, next, signal);
   }
 
-  // The sent calls may be waiting for held ones. Sending more helps only if those could start.
-  async #widenIfStalled(budget: CallBudget, next: HeldCall, signal: AbortSignal): Promise<void> {
-    if (!budget.isStalled) return;
+  // The sent calls may be waiting for deferred ones. Sending more helps only if those could start.
+  async #widenIfStalled(window: CallWindow, next: DeferredCall, signal: AbortSignal): Promise<void> {
+    if (!window.isStalled) return;
     // The calls of a task that has returned may need its resources or its result in order to start.
-    let running = budget.isDue ? Infinity : budget.concurrency - 1;
-    if (next.task !== undefined && !budget.isDue) running = await race(this.#pool.runningCount(), { signal });
-    if (running >= budget.prune() && budget.isStalled) budget.widen(next.bytes);
+    let running = window.isDue ? Infinity : window.concurrency - 1;
+    if (next.task !== undefined && !window.isDue) running = await race(this.#pool.runningCount(), { signal });
+    if (running >= window.prune() && window.isStalled) window.widen(next.bytes);
   }
 
-  // The sent calls may wait indefinitely for their arguments, so held calls whose own are ready don't wait for them.
+  // The sent calls may wait indefinitely for their arguments, so deferred calls whose own are ready don't wait for them.
   async #sendReady(outbox: Outbox, signal: AbortSignal): Promise<void> {
-    const { budget, held } = outbox;
-    const isReady = ({ isDone, retained = [] }: HeldCall) =>
-      !isDone && pendingRefs(budget.store, retained).length === 0;
-    const ready = gateOf(budget.store).tryNow(() => held.filter(isReady)) ?? [];
-    if (outbox.readyBudget?.store !== budget.store)
-      outbox.readyBudget = this.#newBudget(outbox.address, budget.concurrency);
-    const waiting = ready.find(call => !this.#trySend(outbox, call, false, outbox.readyBudget));
-    outbox.held = held.filter(call => !call.isDone);
+    const { window, deferred } = outbox;
+    const isReady = ({ isDone, retained = [] }: DeferredCall) =>
+      !isDone && pendingRefs(window.store, retained).length === 0;
+    const ready = gateOf(window.store).tryNow(() => deferred.filter(isReady)) ?? [];
+    if (outbox.readyWindow?.store !== window.store) outbox.readyWindow = this.#newWindow(outbox, window.concurrency);
+    const waiting = ready.find(call => !this.#trySend(outbox, call, false, outbox.readyWindow));
+    outbox.deferred = deferred.filter(call => !call.isDone);
     // Only the first call's wait for space is awaited.
-    if (waiting?.args instanceof Promise) outbox.held = [...new Set([waiting, ...outbox.held])];
-    else if (waiting !== undefined) await this.#widenIfStalled(outbox.readyBudget, waiting, signal);
+    if (waiting?.args instanceof Promise) outbox.deferred = [...new Set([waiting, ...outbox.deferred])];
+    else if (waiting !== undefined) await this.#widenIfStalled(outbox.readyWindow, waiting, signal);
   }
 
-  // Sends held calls until one has to wait.
-  #advance(outbox: Outbox, ignoresBudget = false): void {
+  // Sends deferred calls until one has to wait.
+  #advance(outbox: Outbox, isExempt = false): void {
     let at = 0;
-    for (const call of outbox.held) {
-      if (!call.isDone && !this.#trySend(outbox, call, ignoresBudget)) break;
+    for (const call of outbox.deferred) {
+      if (!call.isDone && !this.#trySend(outbox, call, isExempt)) break;
       // JavaScriptCore retains the old variables of `#pump`, and through them the call's result.
       Object.assign(call, { result: undefined, task: undefined });
       at++;
     }
-    outbox.held.splice(0, at);
+    outbox.deferred.splice(0, at);
     if (at > 0 && outbox.deadline !== undefined) outbox.deadline = now() + ARGUMENT_SPACE_TIMEOUT_MS;
   }
 
   // Returns false if the call must wait.
-  #trySend(outbox: Outbox, call: HeldCall, ignoresBudget: boolean, budget = outbox.budget): boolean {
+  #trySend(outbox: Outbox, call: DeferredCall, isExempt: boolean, window = outbox.window): boolean {
     const store = this.#pool.store();
     try {
       if (!(isRef(call.args) || call.args instanceof Promise)) {
-        if (!(call.isReleased || ignoresBudget || budget.admits(call.bytes))) return false;
+        if (window.check({ bytes: call.bytes, isExempt: isExempt || call.isReleased }) !== undefined) return false;
         call.args = putArguments(store, call.args, outbox.spaceWait);
       }
       if (!isRef(call.args)) return false;
       const { method, args, needs, bytes, actorCall, result, task } = call;
       const sent = { method, args, needs, bytes, actorCall };
-      if (task !== undefined ? !task.send(args, budget) : !this.#trySendMethod(store, outbox, sent, result)) {
+      if (task !== undefined ? !task.send(args, window) : !this.#trySendMethod(store, outbox, sent, result)) {
         call.args = awaitFreeEntry(store, outbox.spaceWait).then(() => args);
         return false;
       }
-      this.#unhold(outbox, call);
+      this.#settle(outbox, call);
     } catch (error) {
       this.#fail(outbox, call, error);
     }
@@ -509,7 +530,7 @@ export class CallSender {
   }
 
   // Returns false if the object table is full.
-  #trySendMethod(store: Store, outbox: Outbox, call: StoredCall, result: HeldCall["result"]): boolean {
+  #trySendMethod(store: Store, outbox: Outbox, call: StoredCall, result: DeferredCall["result"]): boolean {
     if (!("promise" in result)) return Boolean(this.#submit(outbox, call, result));
     const entry = pendingOf(store).tryPromiseBare();
     // Release the ref explicitly, or the freed arguments would occupy a table entry until the next GC.
@@ -518,9 +539,9 @@ export class CallSender {
     return entry !== undefined;
   }
 
-  #fail(outbox: Outbox, call: HeldCall, error: unknown): void {
+  #fail(outbox: Outbox, call: DeferredCall, error: unknown): void {
     if (call.isDone) return;
-    this.#unhold(outbox, call);
+    this.#settle(outbox, call);
     const { method, args, result } = call;
     const store = this.#pool.store();
     const failure = () => (call.task ? requestFailure : failureOf)(error, { task: method, pid: process.pid });
@@ -533,7 +554,11 @@ export class CallSender {
   }
 }
 
-function resultsOf({ task, result }: HeldCall): readonly ObjectRef[] {
+function isSameActor(a: ActorAddress, b: ActorAddress): boolean {
+  return a.number === b.number && a.node === b.node;
+}
+
+function resultsOf({ task, result }: DeferredCall): readonly ObjectRef[] {
   return task?.results ?? ("promise" in result ? [] : [result]);
 }
 

@@ -15,7 +15,7 @@ import { TaskQueueFullError } from "../protocol/errors.ts";
 import { type ActorAddress, type ActorId, type JobOptions, wordsOf } from "../protocol/messages.ts";
 import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
 import { ACTOR_STOP_GRACE_MS } from "../timeouts.ts";
-import { CallSender, DEPENDENT, type TaskRequest } from "./call-sender.ts";
+import { CallSender, type TaskRequest } from "./call-sender.ts";
 import { checkMap, type MapOptions, type MapPool, runMap } from "./map.ts";
 import { captureContext, withContext } from "./propagation.ts";
 import { SentFunctions } from "./sent-functions.ts";
@@ -73,7 +73,7 @@ interface Submission {
   /** Set if something other than `options.signal` may stop the call by force. */
   readonly hasSignal?: true;
   /** If set, the results are `BareRef`s, and are added to this list for the caller to release. */
-  readonly held?: BareRef[];
+  readonly bareResults?: BareRef[];
   /** See `TaskCall.onEnd`. */
   readonly onEnd?: (() => void) | undefined;
   /** If it aborts while the call waits for room in the queue or the store, the call is not submitted. */
@@ -116,7 +116,7 @@ export abstract class PoolClient implements TaskPool {
     isLocal: () => this.isLocal,
     isIdle: () => this.isHost && this.unfinishedCount === 0,
     runningCount: () => this.runningCount(),
-    onUnheld: () => this.#isQueueFull || this.wake(1),
+    onUndeferred: () => this.#isQueueFull || this.wake(1),
     track: work => this.shutdown.track(work),
   });
   readonly #signals = new Signals(this);
@@ -143,7 +143,7 @@ export abstract class PoolClient implements TaskPool {
   protected abstract runningCount(): Promise<number>;
 
   get #isQueueFull(): boolean {
-    return this.unfinishedCount + this.sender.heldTaskCount >= this.queueLimit + this.#allowance;
+    return this.unfinishedCount + this.sender.deferredTaskCount >= this.queueLimit + this.#allowance;
   }
 
   #checkSpace(): void {
@@ -189,12 +189,11 @@ export abstract class PoolClient implements TaskPool {
   #send(call: Submission, list: ListSource): RefsOfCall | Promise<RefsOfCall> {
     const { task, inputs, options, kind, hasSignal, stopped: signal = options.signal } = call;
     const rules = jobOptionsOf(task.options, options, hasSignal);
-    // Tasks that the scheduler may start ahead of others must not be held behind them.
+    // Tasks that the scheduler may start ahead of others must not be deferred behind them.
     const { priority = 0, resources, cpus } = rules;
-    let key = priority || resources || cpus === 0 ? JSON.stringify([Math.sign(priority), resources, cpus]) : "";
-    if (inputs.isDependent) key += DEPENDENT;
+    const key = priority || resources || cpus === 0 ? JSON.stringify([Math.sign(priority), resources, cpus]) : "";
     const start: TaskRequest<RefsOfCall>["start"] = (stored, add) => this.#start(call, rules, stored!, add);
-    const request = { name: task.name, key, priority, signal, kind, start };
+    const request = { name: task.name, key, isDependent: inputs.isDependent, priority, signal, kind, start };
     return this.sender.submit(request, list, this.workers + this.otherWorkers);
   }
 
@@ -220,7 +219,7 @@ export abstract class PoolClient implements TaskPool {
     }
   }
 
-  /** @internal Allows `count` calls beyond the limit, as the host is holding tasks until their consumers arrive. */
+  /** @internal Allows `count` calls beyond the limit, as the host is postponing tasks until their consumers arrive. */
   protected allow(count: number): void {
     this.#allowance = count;
     this.wake(count);
@@ -244,22 +243,23 @@ export abstract class PoolClient implements TaskPool {
   // Whether the host must wait for a call's arguments before it assigns a worker. Waiting in the worker is faster, but
   // would hold resources or a process of its own, and would escape the byte budget.
   #listsNeeds({ resources, timeoutMs, hasSignal, priority }: JobOptions): boolean {
-    if (this.isNode || this.workers === 0 || this.sender.heldTaskCount > 0) return true;
+    if (this.isNode || this.workers === 0 || this.sender.deferredTaskCount > 0) return true;
     if ((resources ?? timeoutMs ?? hasSignal ?? priority) !== undefined) return true;
     return attachmentOf(this.store).segment.spills;
   }
 
   // See `TaskRequest.start`.
   #start(call: Submission, rules: JobOptions, args: ObjectRef, add: (call: TaskCall) => void): RefsOfCall | undefined {
-    const { task, inputs, options, kind, held, onEnd } = call;
+    const { task, inputs, options, kind, bareResults, onEnd } = call;
     const each = kind === "map";
     const returns = each ? undefined : task.options.returns;
     const isStream = !each && isGenerator(task.run);
     const count = returns ?? (isStream ? 2 : 1);
     const pending = pendingOf(this.store);
-    const results: ObjectRef[] = held ?? [];
+    const results: ObjectRef[] = bareResults ?? [];
     while (results.length < count) {
-      const result = kind === "submit" ? pending.promise() : held ? pending.tryPromiseBare() : pending.tryPromise();
+      const result =
+        kind === "submit" ? pending.promise() : bareResults ? pending.tryPromiseBare() : pending.tryPromise();
       if (result === undefined) return undefined;
       results.push(result);
     }
@@ -286,7 +286,7 @@ export abstract class PoolClient implements TaskPool {
       onEnd,
     });
     const [first, second] = results as [ObjectRef, ObjectRef];
-    if (held === undefined && !each) this.shutdown.unread.watch(first, results);
+    if (bareResults === undefined && !each) this.shutdown.unread.watch(first, results);
     if (signal !== undefined) this.#signals.watch(signal, first);
     if (returns !== undefined) return results;
     if (!isStream) return first;
@@ -304,7 +304,7 @@ export abstract class PoolClient implements TaskPool {
     return result;
   }
 
-  /** @internal Stops an actor. The calls that are held here get the same grace period as the others. */
+  /** @internal Stops an actor. The calls that are deferred here get the same grace period as the others. */
   async disposeActor(actor: ActorAddress): Promise<void> {
     const flushed = this.sender.flush(actor);
     if (flushed !== undefined) await race(flushed, { timeoutMs: ACTOR_STOP_GRACE_MS });
@@ -371,25 +371,25 @@ export abstract class PoolClient implements TaskPool {
     task: Task<A, R, N> | BoundTask<A, R, N>,
     ...args: NoInfer<Submitted<A>>
   ): Promise<Awaited<R>> {
-    const held: BareRef[] = [];
+    const bareResults: BareRef[] = [];
     // Not an async function, which would retain the arguments while it waits.
     try {
       const { task: called, options } = unbind(task, "run");
       this.shutdown.checkAccepts(this);
       const ended = this.isHost ? Promise.withResolvers<void>() : undefined;
       const inputs = this.#inputsOf(called, args);
-      const call = { task: called, inputs, options, kind: "run" as const, held, onEnd: ended?.resolve };
+      const call = { task: called, inputs, options, kind: "run" as const, bareResults, onEnd: ended?.resolve };
       const submitted = this.#submitWhenFits(call, this.#listOf(called)(args));
-      return this.#valueOf(submitted, held, ended?.promise) as Promise<Awaited<R>>;
+      return this.#valueOf(submitted, bareResults, ended?.promise) as Promise<Awaited<R>>;
     } catch (error) {
-      for (const result of held) discard(result);
+      for (const result of bareResults) discard(result);
       return Promise.reject(error);
     }
   }
 
   async #valueOf(
     submitted: RefsOfCall | Promise<RefsOfCall>,
-    held: BareRef[],
+    bareResults: BareRef[],
     ended?: Promise<void>,
   ): Promise<unknown> {
     try {
@@ -405,7 +405,7 @@ export abstract class PoolClient implements TaskPool {
       if (Array.isArray(refs)) await store.wait([refs[0]!]);
       return await store.get(refs as ObjectRef);
     } finally {
-      for (const result of held) discard(result);
+      for (const result of bareResults) discard(result);
     }
   }
 

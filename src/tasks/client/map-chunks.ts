@@ -6,7 +6,7 @@ import type { ObjectRef } from "../../object/ref.ts";
 import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { freeArguments } from "../protocol/arguments.ts";
-import { BUDGET_SHARE } from "../protocol/budget.ts";
+import { STORE_SHARE } from "../protocol/store-share.ts";
 import { sharedMemoryMark, warnOfSharedMemory } from "./shared-memory.ts";
 
 /** Limit on the bytes copied from items that wait to be sent, so a `map` over gigabytes does not double memory use. */
@@ -130,7 +130,7 @@ export class ChunkCopies {
   constructor(store: Store, freeBytes: number) {
     this.#store = store;
     // The chunks that are sent need the other half.
-    this.#bytesLeft = (BUDGET_SHARE * freeBytes) / 2;
+    this.#bytesLeft = (STORE_SHARE * freeBytes) / 2;
   }
 
   /** @throws EncodeError */

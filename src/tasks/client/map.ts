@@ -10,9 +10,9 @@ import { inspectorOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import type { ListSource } from "../protocol/arguments.ts";
-import { BUDGET_SHARE } from "../protocol/budget.ts";
 import { TaskCancelledError } from "../protocol/errors.ts";
 import { requestedErrors } from "../protocol/failure.ts";
+import { STORE_SHARE } from "../protocol/store-share.ts";
 import { MAP_POLL_MS } from "../timeouts.ts";
 import { ChunkCopies, type ChunkSink, type Items, sendChunks } from "./map-chunks.ts";
 import { checkSignal, normalizeTimeout } from "./submit-options.ts";
@@ -145,7 +145,7 @@ class RunningChunks {
   constructor(pool: MapPool, stopped: AbortController, freeBytes: number) {
     this.#pool = pool;
     this.#stopped = stopped;
-    this.#viewBytesLeft = freeBytes * BUDGET_SHARE;
+    this.#viewBytesLeft = freeBytes * STORE_SHARE;
     this.#aheadMs = Math.min(AHEAD_MS, freeBytes / BYTES_PER_MS);
   }
 

@@ -151,7 +151,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
    */
   progress(): Progress {
     const running = Math.min(this.#runningCount, this.unfinishedCount);
-    const waiting = this.unfinishedCount - running + this.sender.heldTaskCount;
+    const waiting = this.unfinishedCount - running + this.sender.deferredTaskCount;
     return { waiting, running, done: this.#doneCount, failed: this.#failedCount };
   }
 

@@ -7,8 +7,8 @@ import { now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { GatedStore } from "../../store/access.ts";
 import { bytesHere } from "../protocol/arguments.ts";
-import { BUDGET_SHARE } from "../protocol/budget.ts";
 import { MIN_REPORTED_BYTES } from "../protocol/messages.ts";
+import { STORE_SHARE } from "../protocol/store-share.ts";
 import { isFinal, Job } from "../state-machine/job.ts";
 import { BUSY_PLAN_STALL_MS, MAX_PAUSE_MS, PLAN_POLL_MS, PLAN_STALL_MS, REMOTE_SIZE_INTERVAL_MS } from "../timeouts.ts";
 import type { ActorConsumer, SchedulerView } from "./executor.ts";
@@ -176,7 +176,7 @@ export class Planner {
       return;
     }
     const { jobs, leaders } = this.#host.state;
-    if (!this.#stored.wouldExceed(this.#sizeOf(task) * this.#host.count, BUDGET_SHARE)) return;
+    if (!this.#stored.wouldExceed(this.#sizeOf(task) * this.#host.count, STORE_SHARE)) return;
     const group = new Group(key, new Plan(this.#sizeOf), latest);
     for (const job of leaders) if (keyOf(job) === key) this.#host.emit({ type: "unpack", job });
     const candidates = jobs.get(parent ?? 0)?.children ?? jobs.values();
@@ -260,7 +260,7 @@ export class Planner {
     const sorts = isDue && plan.isStale;
     if (sorts) this.#sort(group);
     const workers = this.#host.state.config.slots + (this.#host.queue?.otherWorkers ?? 0);
-    const budget = (BUDGET_SHARE * this.#stored.room) / this.#groups.size;
+    const budget = (STORE_SHARE * this.#stored.room) / this.#groups.size;
     const released = group.isPaused ? [] : plan.release({ budget, window: workers * 2 ** (1 + group.widenings) });
     for (const step of sorts ? plan.steps : fresh) {
       const isExempt = !step.isLinked && (step.priority > group.latest.priority || !this.#isLarge(step.task));
@@ -303,12 +303,12 @@ export class Planner {
     // The results without a known consumer use up the budget, and those to come will not fit.
     const isNeeded = () =>
       group.isPaused
-        ? stored.wouldExceed(plan.finalBytes, BUDGET_SHARE)
-        : !stored.spills && stored.wouldExceed(0, BUDGET_SHARE) && stored.wouldExceed(plan.finalBytes, 1);
+        ? stored.wouldExceed(plan.finalBytes, STORE_SHARE)
+        : !stored.spills && stored.wouldExceed(0, STORE_SHARE) && stored.wouldExceed(plan.finalBytes, 1);
     const wasPaused = group.isPaused;
     // A caller that makes a few calls at a time is not submitting a graph, and would wait for each of them.
     const isGraph = () =>
-      group.jobs.size > 2 * this.#host.state.config.slots && plan.finalBytes > BUDGET_SHARE * stored.room;
+      group.jobs.size > 2 * this.#host.state.config.slots && plan.finalBytes > STORE_SHARE * stored.room;
     this.#setPaused(group, mayPause && isNeeded() && (wasPaused || isGraph()));
     if (mayPause && group.isPaused !== wasPaused) group.pausedAt = wasPaused ? undefined : pausedAt;
   }

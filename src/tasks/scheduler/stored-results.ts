@@ -6,7 +6,7 @@ import type { StoreStats } from "../../store/admin/stats.ts";
 import type { Store } from "../../store/store.ts";
 import type { Synchronous } from "../../store/wait/lock-gate.ts";
 import { bytesHere, isPending, isStored } from "../protocol/arguments.ts";
-import { BUDGET_SHARE, ENTRIES_PER_CALL } from "../protocol/budget.ts";
+import { ENTRIES_PER_CALL, STORE_SHARE } from "../protocol/store-share.ts";
 import { PLAN_POLL_MS } from "../timeouts.ts";
 import { Step } from "./plan.ts";
 
@@ -50,7 +50,7 @@ export class StoredResults {
     this.#measuredAt = now();
     this.#stats = this.#tryTo(store => store.stats()) ?? this.#stats;
     const { capacity = Infinity, used = 0 } = this.#stats ?? {};
-    this.#room = Math.max(BUDGET_SHARE * capacity, capacity - Math.max(0, used - this.#bytes));
+    this.#room = Math.max(STORE_SHARE * capacity, capacity - Math.max(0, used - this.#bytes));
     return this.#room;
   }
 
@@ -95,7 +95,7 @@ export class StoredResults {
   roomForCalls(args: ObjectRef): number {
     const { maxObjects = 0, objects = 0 } = this.#stats ?? {};
     const callBytes = Math.max(CALL_BYTES, bytesHere(this.#store, args));
-    return Math.floor(BUDGET_SHARE * Math.min((maxObjects - objects) / ENTRIES_PER_CALL, this.room / callBytes));
+    return Math.floor(STORE_SHARE * Math.min((maxObjects - objects) / ENTRIES_PER_CALL, this.room / callBytes));
   }
 
   #delete(slot: number): void {
