@@ -85,3 +85,16 @@ test("a buffer without memory delays the engine's collections", async () => {
   };
   expect([await collected(256 * MIB), await collected(0)]).toEqual([false, true]);
 });
+
+test.each([
+  ["a stream has ended", "delayEngine(2 ** 24)"],
+  ["a thread holds actor proxies, but creates none", "watchProxies({ created: 1, live: 1 })"],
+])("a full collection follows once %s", async (_, start) => {
+  const thread = JSON.stringify(Bun.resolveSync("../../src/gc/thread.ts", import.meta.dir));
+  const program = `
+    import { delayEngine, lastRuns, NO_RUN, watchProxies } from ${thread};
+    ${start};
+    while (lastRuns.full === NO_RUN) await Bun.sleep(50);
+    console.log("collected");`;
+  expect(await runText(program, undefined, unbundled)).toMatchObject({ stdout: "collected\n", stderr: "" });
+});

@@ -8,8 +8,8 @@ const MIB = 2 ** 20;
 const NOW = 1_000_000;
 const LONG_AGO = { endedAt: 0, costMs: 100 };
 const JUST_NOW = { endedAt: NOW, costMs: 100 };
-const PRESSURE: Cause[] = ["shortage", "last-resort", "queued", "waiter", "request"];
-const OTHERS: Cause[] = ["hint", "collectable", "write", "views", "idle", "records", "proxies"];
+const PRESSURE: Cause[] = ["shortage", "last-resort", "waiter", "request"];
+const OTHERS: Cause[] = ["hint", "collectable", "write", "refs", "views", "idle", "records", "proxies"];
 
 /** Returns the delay of a collection in a process with a large heap. */
 function delay(generation: Generation, cause: Cause, facts: Partial<Situation> = {}): number {
@@ -56,7 +56,7 @@ test.each([
 );
 
 test("hints, views and decoded records never cause a full collection", () => {
-  for (const cause of ["hint", "views", "records", "queued"] as const)
+  for (const cause of ["hint", "views", "records"] as const)
     expect(delay("full", cause, { held: promoted(900, 1024) })).toBe(Infinity);
 });
 
@@ -90,6 +90,19 @@ test("a request waits out the pause after a collection, unless more versions hav
 test("an asynchronous put delays a slow collection, and collections for proxies back off", () => {
   expect([false, true].map(isHeapSmall => delay("full", "waiter", { since: NOW, isHeapSmall }))).toEqual([100, 0]);
   expect([0, 1, 20].map(futile => delay("full", "proxies", { since: NOW, futile }))).toEqual([1000, 2000, 60_000]);
+});
+
+test("new views cause a collection if they are garbage, or if the engine ignores a batch of them", () => {
+  const views = (newMib: number, hiddenMib: number) =>
+    delay("young", "views", { held: { ...promoted(newMib, 1024), young: 0 }, hiddenBytes: hiddenMib * MIB });
+  expect([views(7, 127), views(8, 0), views(0, 128)]).toEqual([Infinity, 0, 0]);
+});
+
+test("refs get a young collection for each budget, and a full one once 128 MiB have survived", () => {
+  const young = (mib: number) => delay("young", "refs", { held: { ...promoted(mib, 1024), young: 20 * MIB } });
+  const full = (mib: number, usedMib = 0) => delay("full", "refs", { held: promoted(mib, 1024, usedMib) });
+  expect([young(35), young(36)]).toEqual([Infinity, 0]);
+  expect([full(127), full(128), full(299, 200), full(300, 200)]).toEqual([Infinity, 0, Infinity, 0]);
 });
 
 test("only the governor forces collections", () => {

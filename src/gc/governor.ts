@@ -5,22 +5,20 @@ import { GUARDS_IO } from "../runtime/core/ffi.ts";
 import { inNextTurn, now, startTimeout, type Timeout } from "../runtime/time/clock.ts";
 import { Frames, MIN_FRAME_BYTES } from "./frames.ts";
 import {
+  BATCH_SHARE,
   budgetOf,
   type Cause,
   decide,
   type GcMode,
   type Generation,
   GROWTH,
-  type Held,
   MIN_LARGE_BYTES,
   type Situation,
+  skipsYoung,
 } from "./policy.ts";
 import { collect, delayEngine, isEngineDelayed, isHeapSmall, lastRuns, NO_RUN, register } from "./thread.ts";
 
 const GENERATIONS = ["young", "full"] as const;
-const FULL_EVERY = 16;
-/** The share of the store at which views that the engine doesn't count warrant a collection. */
-const BATCH_SHARE = 1 / 8;
 /** After a search for collectable objects, wait this many times its duration. */
 const SCAN_PAUSE = 20;
 /** If the timer is overdue by this much, the event loop is assumed to be blocked, and store calls poll instead. */
@@ -93,32 +91,28 @@ export class Governor {
 
   /** Repeats `attempt`, which has failed with `code`, after each collection that is allowed. Returns its last code. */
   retry(cause: Cause, attempt: () => number, code: number, since?: number): number {
-    const isFullsTurn = cause === "shortage" && ++this.#shortages % FULL_EVERY === 0;
+    const isFullsTurn = cause === "shortage" && skipsYoung(++this.#shortages);
     // V8 promotes a view only after two young GCs, so with a large heap, defer the full GC until a young one fails.
-    const skipsYoung = isFullsTurn && (IS_DELAYED_BY_VIEWS || isHeapSmall());
-    if (skipsYoung) this.#futileYoung = 0;
+    const startsFull = isFullsTurn && (IS_DELAYED_BY_VIEWS || isHeapSmall());
+    if (startsFull) this.#futileYoung = 0;
     const last = cause === "last-resort" ? { ...this.#last, full: this.#failedLastResort } : this.#last;
     const begin = now();
     let result = code;
     for (const generation of GENERATIONS) {
-      if (!this.#collectIfDue(generation, cause, { last, since, skipsYoung, futile: this.#futileYoung })) continue;
+      if (!this.#collectIfDue(generation, cause, { last, since, skipsYoung: startsFull, futile: this.#futileYoung }))
+        continue;
       this.#segment.check(this.#segment.core.plasmid_drain(this.#segment.at));
       result = attempt();
-      if (generation === "young") this.#futileYoung = Number(result < 0 && cause !== "queued");
+      if (generation === "young") this.#futileYoung = Number(result < 0);
       if (result >= 0) break;
       if (cause === "last-resort") this.#failedLastResort = { endedAt: now(), costMs: now() - begin };
     }
     return result;
   }
 
-  /** Collects dropped refs, and returns whether it did. Given what has survived young collections, it runs a full one. */
-  collectRefs(survivors?: Pick<Held, "bytes" | Generation>): boolean {
-    if (this.mode !== "auto") return false;
-    // A loop that never yields would otherwise need a full collection for the views that it has read.
-    if (GUARDS_IO) releaseKeptObjects();
-    const hasRun = survivors
-      ? this.#collectIfDue("full", "write", { held: { ...survivors, capacity: this.#capacity, budget: this.budget } })
-      : this.#collectIfDue("young", "waiter", {});
+  /** Runs a collection for dropped refs if it is due, and returns whether it was. */
+  collectRefs(generation: Generation, facts: Pick<Situation, "held" | "unshared">): boolean {
+    const hasRun = this.#collectIfDue(generation, "refs", facts);
     if (hasRun) this.#segment.core.plasmid_drain(this.#segment.at);
     return hasRun;
   }
@@ -205,12 +199,11 @@ export class Governor {
     this.#isCheckDue = false;
     this.#checkedBytes = this.#viewedBytes;
     this.#measure();
-    const { bytes, young, budget, capacity } = this.#held;
-    // Views of objects that are still in the store are no garbage, but they block eviction and spilling.
-    const isBatch = hidesViews ? this.#viewedBytes - retiringBytes >= capacity * BATCH_SHARE : isEngineDelayed();
-    if (!isBatch && bytes - young < budget / 2) {
+    const hiddenBytes = hidesViews ? this.#viewedBytes - retiringBytes : isEngineDelayed() ? Infinity : 0;
+    const facts = { held: this.#held, hiddenBytes };
+    if (this.#decide("young", "views", facts) === Infinity) {
       if (!hidesViews) this.#resetViews();
-    } else if (this.#collectIfDue("young", "views", {})) {
+    } else if (this.#collectIfDue("young", "views", facts)) {
       this.#measure("young");
       // The core counts no change when a channel's message is received, so schedule what is due for the survivors.
       if (this.#held.bytes >= MIN_LARGE_BYTES) this.check("collectable");
@@ -254,8 +247,8 @@ export class Governor {
     // Mode "never" still allows a young GC for revoked views. For an in-process store, only a full GC releases them.
     const { host } = this.#segment.core;
     const needsFull = this.mode === "never" && host !== undefined;
-    // An in-process store tracks its buffers with WeakRefs.
-    if (host !== undefined) releaseKeptObjects();
+    // An in-process store tracks its buffers with WeakRefs. A loop of puts that never yields has read its views through some.
+    if (host !== undefined || (cause === "refs" && GUARDS_IO)) releaseKeptObjects();
     this.#last[generation] = collect(needsFull ? "full" : generation, cause);
     host?.releaseCollected();
     this.#resetViews();

@@ -20,13 +20,12 @@ import {
   type GcMode,
   type Generation,
   GROWTH,
+  RECORD_GARBAGE_BYTES,
   type Run,
   type Situation,
+  SMALL_HEAP_BYTES,
 } from "./policy.ts";
 
-/** A full collection of a heap below this size takes 5 to 25 ms. */
-const SMALL_HEAP_BYTES = 48 << 20;
-const RECORD_GARBAGE_BYTES = 4 << 20;
 const POLL_MS = 1000;
 const BALLAST_BUDGETS = 2;
 /** How long the ballast outlasts its stream. */

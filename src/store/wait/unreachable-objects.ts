@@ -1,5 +1,5 @@
 import type { Governor } from "../../gc/governor.ts";
-import { GROWTH, MIN_BUDGET } from "../../gc/policy.ts";
+import { type Generation, GROWTH, MIN_BUDGET, refsLimitOf } from "../../gc/policy.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
 import type { RefId } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
@@ -9,8 +9,6 @@ import { sharing } from "../../native/unshared-ids.ts";
 const MIN_REUSED_BYTES = 1 << 18;
 /** The share of the budget that is written between two scans, which visit every candidate. */
 const SCAN_SHARE = 1 / 8;
-/** Refs that survive a young collection are usually in use, so only this much of them justifies a full one. */
-const FULL_COLLECTION_BYTES = 128 << 20;
 
 interface Candidate extends RefId {
   readonly bytes: number;
@@ -26,13 +24,11 @@ export class UnreachableObjects {
   readonly #segment: Segment;
   readonly #gc: Governor;
   #candidates: Candidate[] = [];
-  /** The size of the candidates that were added since the last scan, or that it found unreachable or held. */
+  /** The size of the candidates that were added since the last scan, or that it found unreachable. */
   #addedBytes = 0;
   #unreachableBytes = 0;
-  #heldBytes = 0;
-  /** The size of the candidates that were still held after the last collection, and after the last full one. */
-  #keptBytes = 0;
-  #usedBytes = 0;
+  /** The candidates that it found held, and those that were still held after each kind of collection. */
+  readonly #held = { bytes: 0, young: 0, full: 0, capacity: 0, budget: 0 };
 
   constructor(segment: Segment, gc: Governor) {
     this.#segment = segment;
@@ -60,34 +56,30 @@ export class UnreachableObjects {
   /** Removes the unreachable objects if they exceed the budget, and a write of `bytes` would take new pages. */
   removeBefore(bytes: number): void {
     if (this.#addedBytes === 0) return;
-    const budget = Math.max(MIN_BUDGET, this.#gc.budget);
     const { core, at, capacityMiB } = this.#segment;
-    const fullAt = Math.max(
-      Math.min(FULL_COLLECTION_BYTES, (capacityMiB * 2 ** 20) / 2),
-      this.#usedBytes + budget,
-      GROWTH * this.#usedBytes,
-    );
+    const held = this.#held;
+    const budget = Math.max(MIN_BUDGET, this.#gc.budget);
+    held.budget = budget;
+    held.capacity = capacityMiB * 2 ** 20;
     const garbage = this.#addedBytes + this.#unreachableBytes;
-    if ((garbage < budget && garbage + this.#heldBytes < fullAt) || this.#addedBytes < budget * SCAN_SHARE) return;
+    if (garbage < budget && garbage + held.bytes < refsLimitOf(held)) return;
+    if (this.#addedBytes < budget * SCAN_SHARE) return;
     if (core.plasmid_await_resident(at, bytes, 0) !== 0) {
       // Keep the list short while writes need no new pages.
-      if (this.#addedBytes > capacityMiB * 2 ** 20) this.#scan();
+      if (this.#addedBytes > held.capacity) this.#scan();
       return;
     }
     if (this.#remove(budget)) return;
     // Refs that were dropped hold their objects until they are collected.
-    const mayNeedFull = this.#heldBytes >= fullAt;
-    const youngAt = Math.max(this.#keptBytes + budget - this.#unreachableBytes, GROWTH * this.#keptBytes);
-    const isLarge = this.#heldBytes + this.#unreachableBytes >= fullAt && this.#keptBytes < fullAt;
-    if (!(this.#heldBytes >= youngAt || isLarge) || !this.#gc.collectRefs()) return;
-    this.#remove(budget / GROWTH);
-    // Each young collection promotes the refs that are in use just then, so they pile up even if it releases the others.
-    const held = { bytes: this.#heldBytes, young: fullAt, full: this.#usedBytes };
-    if (mayNeedFull && this.#heldBytes >= fullAt / GROWTH && this.#gc.collectRefs(held)) {
-      this.#remove(budget / GROWTH);
-      this.#usedBytes = this.#heldBytes;
-    }
-    this.#keptBytes = this.#heldBytes;
+    const unshared = { unreachable: this.#unreachableBytes, heldBefore: held.bytes };
+    const collect = (generation: Generation) => {
+      const hasRun = this.#gc.collectRefs(generation, { held, unshared });
+      if (hasRun) this.#remove(budget / GROWTH);
+      return hasRun;
+    };
+    if (!collect("young")) return;
+    if (collect("full")) held.full = held.bytes;
+    held.young = held.bytes;
   }
 
   // Removes the unreachable objects if they have at least this size, and returns whether they had.
@@ -103,19 +95,20 @@ export class UnreachableObjects {
   #scan(): Candidate[] {
     const unreachable: Candidate[] = [];
     let isLocked = false;
-    this.#addedBytes = this.#heldBytes = this.#unreachableBytes = 0;
+    const held = this.#held;
+    this.#addedBytes = held.bytes = this.#unreachableBytes = 0;
     this.#candidates = this.#candidates.filter(candidate => {
       const code = isLocked ? Code.LOCK_TIMEOUT : this.#call(candidate, false);
       isLocked = code === Code.LOCK_TIMEOUT;
-      if (code === 0) this.#heldBytes += candidate.bytes;
+      if (code === 0) held.bytes += candidate.bytes;
       else if (code === 1) {
         this.#unreachableBytes += candidate.bytes;
         unreachable.push(candidate);
       }
       return code >= 0 || isLocked;
     });
-    this.#keptBytes = Math.min(this.#keptBytes, this.#heldBytes);
-    this.#usedBytes = Math.min(this.#usedBytes, this.#heldBytes);
+    held.young = Math.min(held.young, held.bytes);
+    held.full = Math.min(held.full, held.bytes);
     return unreachable;
   }
 
