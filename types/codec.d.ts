@@ -93,7 +93,7 @@ export interface DecoderOptions extends ResolveOptions {
   /** Maximum number of resizable buffers. Default: 4096, because creating one costs as much as copying 100 KB. */
   maxResizable?: number;
   /**
-   * Time budget for values whose estimated cost is superlinear, such as RegExps with many named groups, Headers with many
+   * Time limit for values whose estimated cost is superlinear, such as RegExps with many named groups, Headers with many
    * names, and URLs with long non-ASCII hosts: milliseconds, or a string like `"1s"`. Default: 100, plus 0.5 per KB of
    * message.
    */

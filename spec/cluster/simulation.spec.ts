@@ -223,7 +223,7 @@ describe("placement", () => {
     });
 
     test.each([
-      ["its byte budget is used up", readers(0), []],
+      ["its limit on input bytes is used up", readers(0), []],
       ["its store is full", readers(0).slice(1), [incident(250, "fullStore", 0, 2000)]],
     ])("it takes no tasks back: %s", (_, waiting, incidents) => {
       const inputs = [60, 60, 1].map(bytes => ({ near: 1, bytes }));
@@ -269,7 +269,7 @@ describe("order", () => {
   });
 
   test("a node takes the tasks that only it can run before those that any node could run", () => {
-    // The node is helping out already, so it would take the next task of the overflow without a pause.
+    // The node is helping out already, so it would take the next task of the surplus without a pause.
     const sketches = [{ near: 0, ms: 1000 }, ...times(2, { ms: 300 }), { near: 1, at: 200 }];
     expect(run(TWO, sketches).order).toEqual([1, 2, 4, 3]);
   });

@@ -33,7 +33,7 @@ export const DEFAULT_TIMEOUTS = {
   keptArgumentsMs: 5000,
   /** How long an object that exceeds the store waits at the limit of overflow, while no other gets a file. */
   overflowLimitMs: 10_000,
-  /** If all of a caller's sent calls have started and none finishes for this long, it sends more of its held ones. */
+  /** If all of a caller's sent calls have started and none finishes for this long, it sends more of its deferred ones. */
   stalledCallsMs: 1000,
   /** Tasks that were paused because their results would fill the store resume once the caller is idle this long. */
   quietCallerMs: 300,

@@ -85,7 +85,7 @@ export interface EncodeObserver {
   started(value: unknown): void;
   encoded(message: Uint8Array, buffers: readonly Uint8Array[]): void;
   /** The message did not fit the target of `encodeInto`. */
-  overflowed(): void;
+  outgrewBuffer(): void;
   failed(error: unknown): void;
 }
 
@@ -212,7 +212,7 @@ export class Encoder extends ValueWriter {
       return end;
     } catch (error) {
       if (error === FULL) {
-        observer?.overflowed();
+        observer?.outgrewBuffer();
         return -1;
       }
       observer?.failed(error);
@@ -227,7 +227,7 @@ export class Encoder extends ValueWriter {
   encodeIntoOwn(value: unknown, target: Uint8Array): number | Uint8Array {
     if (this.active) return this.encodeReentrant(value);
     this.useTarget(target);
-    this.mayOverflow = true;
+    this.mayOutgrow = true;
     observer?.started(value);
     try {
       const end = this.run(value);
@@ -237,7 +237,7 @@ export class Encoder extends ValueWriter {
       observer?.failed(error);
       throw error;
     } finally {
-      this.endOverflow();
+      this.endOutgrowing();
     }
   }
 

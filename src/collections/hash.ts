@@ -4,7 +4,7 @@
 import type { Key, ScalarKey } from "./keys.ts";
 
 /** Limits the work of one lookup. Each slot costs 1, and each failed key comparison costs `MISMATCH_COST` more. */
-export const PROBE_BUDGET = 1024;
+export const MAX_PROBE_COST = 1024;
 export const MISMATCH_COST = 8;
 export const CHUNK_MASK = 0xff;
 

@@ -6,7 +6,7 @@ import { advance, checkDensity, type Position, parseText, positionText } from ".
 export const MAX_RECORD_LENGTH = 2 ** 28;
 /** Values outside the requested path are parsed up to this length. Beyond it, only quotes and brackets are checked. */
 const MAX_CHECKED_LENGTH = 2 ** 20;
-/** How much whitespace after a `[` is held back to see the array's first element. */
+/** How much whitespace after a `[` is buffered to see the array's first element. */
 const MAX_LOOKAHEAD = 1024;
 /** Shorter records skip `checkDensity`, because legitimate ones, such as `[[1]]`, can be nearly all brackets. */
 const MIN_DENSE_LENGTH = 32;
@@ -88,7 +88,7 @@ export class JsonRecordReader {
   #line = 1;
   #column = 1;
   /** Text that is read again with the next piece. */
-  #held = "";
+  #unparsed = "";
   /** Whether each line may be one value, which is then parsed without scanning it first. */
   #hasLines: boolean;
   // The value or name that is being scanned. Its text is dropped if it is long and outside the requested path.
@@ -108,8 +108,8 @@ export class JsonRecordReader {
 
   /** Yields the records that end in the next piece. @throws SyntaxError with the line and column; RecordError */
   *read(piece: string, isLast = false): Generator<InputRecord> {
-    const text = this.#held + piece;
-    this.#held = "";
+    const text = this.#unparsed + piece;
+    this.#unparsed = "";
     let lineEnd = -1;
     for (let at = this.#skipSpace(text, 0); at < text.length; at = this.#skipSpace(text, at)) {
       if (this.#role === undefined) {
@@ -119,7 +119,7 @@ export class JsonRecordReader {
           NOT_SPACE.lastIndex = at + 1;
           const first = NOT_SPACE.exec(text)?.[0];
           if (first === undefined && !isLast && text.length - at < MAX_LOOKAHEAD) {
-            this.#held = text.slice(at);
+            this.#unparsed = text.slice(at);
             return;
           }
           isOpened = this.#holdsRecords(first ?? "]");

@@ -13,7 +13,7 @@ const MIN_RETAINED_BYTES = GUARDS_IO ? BUFFER_THRESHOLD : MAX_IN_HEAP_BYTES + 1;
 const ALWAYS_CHECKED = 16;
 /** Ten times the cost of checking one array, which limits the checks to a tenth of the thread's time. */
 const PAUSE_MS_PER_ARRAY = 0.00002;
-/** Cap on the unused time budget that accumulates. It allows bursts: only a busy loop over many arrays skips checks. */
+/** Cap on the unused time allowance that accumulates. It allows bursts: only a busy loop over many arrays skips checks. */
 const MAX_CREDIT_MS = 200;
 
 /** A decoded value that several callers share. */

@@ -369,7 +369,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   async #stop(): Promise<void> {
-    // Held actor calls get the same grace period as the sent ones.
+    // Deferred actor calls get the same grace period as the sent ones.
     const flushed = this.sender.close();
     if (flushed !== undefined) await race(flushed, { timeoutMs: ACTOR_STOP_GRACE_MS });
     this.#isClosed = true;

@@ -53,7 +53,7 @@ export const BUNDLE_SETTLE_MS = 5000;
 /** How long the arguments of a call wait for space. */
 export const ARGUMENT_SPACE_TIMEOUT_MS = 600_000;
 
-/** How long a closing client waits for space for its held actor calls, while none of them gets any. */
+/** How long a closing client waits for space for its deferred actor calls, while none of them gets any. */
 export const CLOSE_SPACE_TIMEOUT_MS = 30_000;
 
 /** How long a result waits for space. */
@@ -190,7 +190,7 @@ export const RECONNECT_BACKOFF_MS = { initial: 25, max: 1000 };
 export const RECONNECT_TIMEOUT_MS = 30_000;
 
 /** How often a disconnected client checks for calls that have waited too long. */
-export const HELD_REQUEST_POLL_MS = 20;
+export const UNSENT_REQUEST_POLL_MS = 20;
 
 /** How long workers wait for the store's lock. It is long, so that a stopped process does not fail tasks. */
 export const WORKER_LOCK_TIMEOUT_MS = 3_600_000;

@@ -29,7 +29,7 @@ static void release(pm_client *client, uint32_t overflow, uint32_t index) {
 	pm_structure_refer(client, overflow, index, 0);
 	if (slot == 0)
 		return;
-	pm_overflow_header(client, overflow)->bytes -= pm_entry_at(client, slot)->bytes;
+	pm_shards_header(client, overflow)->bytes -= pm_entry_at(client, slot)->bytes;
 	pm_retire(client, slot, PLASMID_FREED);
 }
 
@@ -38,7 +38,7 @@ static pm_shard view_of(const pm_client *client, const pm_entry *entry) {
 	                  .size = (uint32_t)((entry->bytes - sizeof(pm_limit_shard)) / sizeof(pm_limit_cell))};
 }
 
-uint32_t pm_overflow_find(pm_client *client, uint32_t overflow, uint32_t group, pm_shard *shard) {
+uint32_t pm_shards_find(pm_client *client, uint32_t overflow, uint32_t group, pm_shard *shard) {
 	const uint32_t slot = shard_of(client, overflow, group);
 	pm_entry *entry = pm_entry_at(client, slot);
 	*shard = (pm_shard){0};
@@ -60,7 +60,7 @@ uint32_t pm_overflow_find(pm_client *client, uint32_t overflow, uint32_t group, 
 	return 0;
 }
 
-uint64_t pm_overflow_bytes(const pm_client *client, uint32_t overflow, uint32_t group) {
+uint64_t pm_shards_bytes(const pm_client *client, uint32_t overflow, uint32_t group) {
 	const uint32_t slot = shard_of(client, overflow, group);
 	return slot == 0 ? 0 : pm_entry_at(client, slot)->bytes;
 }
@@ -77,9 +77,9 @@ static uint64_t evictable_granules(const pm_client *client) {
 	return count == 0 ? 0 : granules / count * client->super->evictable;
 }
 
-bool pm_overflow_has_room(const pm_client *client, uint32_t overflow, uint64_t bytes) {
+bool pm_shards_has_room(const pm_client *client, uint32_t overflow, uint64_t bytes) {
 	const pm_heap *heap = &client->super->heap;
-	const uint64_t own = pm_overflow_header(client, overflow)->bytes, needed = own + 2 * bytes;
+	const uint64_t own = pm_shards_header(client, overflow)->bytes, needed = own + 2 * bytes;
 	const uint64_t free = pm_to_bytes(client, heap->maximum - heap->used);
 	const bool has_quota = client->quota != 0 && client->quota < heap->maximum;
 	if (own + needed > pm_to_bytes(client, has_quota ? client->quota : heap->maximum))
@@ -101,8 +101,8 @@ static uint32_t write_name(pm_client *client, uint32_t overflow, uint8_t *name) 
 	return bytes;
 }
 
-int32_t pm_overflow_allocate(pm_client *client, uint32_t overflow, uint32_t size, uint32_t *draft, pm_shard *shard,
-                             bool *locked) {
+int32_t pm_shards_allocate(pm_client *client, uint32_t overflow, uint32_t size, uint32_t *draft, pm_shard *shard,
+                           bool *locked) {
 	uint8_t name[PLASMID_NAME_BYTES];
 	const plasmid_item item = {.inband_bytes = (uint32_t)(sizeof(pm_limit_shard) + size * sizeof(pm_limit_cell)),
 	                           .name = (uint64_t)(uintptr_t)name,
@@ -118,7 +118,7 @@ int32_t pm_overflow_allocate(pm_client *client, uint32_t overflow, uint32_t size
 	return 0;
 }
 
-void pm_overflow_replace(pm_client *client, uint32_t overflow, uint32_t group, uint32_t draft) {
+void pm_shards_replace(pm_client *client, uint32_t overflow, uint32_t group, uint32_t draft) {
 	const uint32_t current = 2 * group + (shard_at(client, overflow, 2 * group) == 0), spare = current ^ 1;
 	release(client, overflow, spare);
 	if (draft != 0) {
@@ -126,7 +126,7 @@ void pm_overflow_replace(pm_client *client, uint32_t overflow, uint32_t group, u
 		pm_create_may_commit(client, draft, 0, &lookup);
 		pm_create_commit(client, draft, &lookup);
 		pm_structure_refer(client, overflow, spare, draft);
-		pm_overflow_header(client, overflow)->bytes += pm_entry_at(client, draft)->bytes;
+		pm_shards_header(client, overflow)->bytes += pm_entry_at(client, draft)->bytes;
 	}
 	release(client, overflow, current);
 }

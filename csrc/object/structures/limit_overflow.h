@@ -11,23 +11,23 @@
 
 /* Finds the shard of a group, in order to modify it. Leaves shard->memory NULL if there is none. Returns the slot of a
  * shard that has been spilled, and otherwise 0. */
-uint32_t pm_overflow_find(pm_client *client, uint32_t overflow, uint32_t group, pm_shard *shard);
+uint32_t pm_shards_find(pm_client *client, uint32_t overflow, uint32_t group, pm_shard *shard);
 
 /* Returns the size of a group's shard in bytes, or 0 if it has none. */
-uint64_t pm_overflow_bytes(const pm_client *client, uint32_t overflow, uint32_t group);
+uint64_t pm_shards_bytes(const pm_client *client, uint32_t overflow, uint32_t group);
 
 /* Returns whether the shards can grow by `bytes`, and still leave as much of the store, and of this client's
  * quota, to others as they occupy. */
-bool pm_overflow_has_room(const pm_client *client, uint32_t overflow, uint64_t bytes);
+bool pm_shards_has_room(const pm_client *client, uint32_t overflow, uint64_t bytes);
 
 /* Creates a draft for a shard of `size` cells, and zeroes it. Returns and unlocks like pm_create_begin. */
-int32_t pm_overflow_allocate(pm_client *client, uint32_t overflow, uint32_t size, uint32_t *draft, pm_shard *shard,
-                             bool *locked);
+int32_t pm_shards_allocate(pm_client *client, uint32_t overflow, uint32_t size, uint32_t *draft, pm_shard *shard,
+                           bool *locked);
 
 /* Seals `draft` as the shard of a group, and frees the previous one. With draft 0, the group is left without a shard. */
-void pm_overflow_replace(pm_client *client, uint32_t overflow, uint32_t group, uint32_t draft);
+void pm_shards_replace(pm_client *client, uint32_t overflow, uint32_t group, uint32_t draft);
 
-static inline plasmid_limit_overflow *pm_overflow_header(const pm_client *client, uint32_t overflow) {
+static inline plasmid_limit_overflow *pm_shards_header(const pm_client *client, uint32_t overflow) {
 	return (plasmid_limit_overflow *)pm_payload_writable(client, pm_entry_at(client, overflow));
 }
 

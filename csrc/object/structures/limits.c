@@ -68,7 +68,7 @@ static inline void begin(call *it) {
 }
 
 static plasmid_limit_overflow *header_of(const call *it) {
-	return pm_overflow_header(it->client, it->request->overflow);
+	return pm_shards_header(it->client, it->request->overflow);
 }
 
 static bool is_recent(const call *it, uint32_t time_ms) {
@@ -89,21 +89,21 @@ static bool overflows(const call *it, const pm_limit_group *group, const pm_inst
 static uint32_t find_shard(call *it) {
 	if (!overflows(it, it->group, &it->at))
 		return 0;
-	return pm_overflow_find(it->client, it->request->overflow, it->index, &it->shard);
+	return pm_shards_find(it->client, it->request->overflow, it->index, &it->shard);
 }
 
 /* Frees the shards that their groups ignore, and recounts the size of the others. */
 static __attribute__((noinline)) void free_unused_shards(const call *it) {
 	uint64_t total = 0;
 	for (uint32_t i = 0; i < it->group_count; i++) {
-		const uint64_t bytes = pm_overflow_bytes(it->client, it->request->overflow, i);
+		const uint64_t bytes = pm_shards_bytes(it->client, it->request->overflow, i);
 		if (bytes == 0)
 			continue;
 		const pm_instant at = instant_of(it, &it->groups[i]);
 		if (overflows(it, &it->groups[i], &at))
 			total += bytes;
 		else
-			pm_overflow_replace(it->client, it->request->overflow, i, 0);
+			pm_shards_replace(it->client, it->request->overflow, i, 0);
 	}
 	header_of(it)->bytes = total;
 	header_of(it)->checked_ms = it->at.now_ms;
@@ -241,7 +241,7 @@ static int32_t resize(call *it, uint32_t size, bool *locked) {
 	const pm_use_request *request = it->request;
 	uint32_t draft;
 	pm_shard fresh;
-	int32_t r = pm_overflow_allocate(client, request->overflow, size, &draft, &fresh, locked);
+	int32_t r = pm_shards_allocate(client, request->overflow, size, &draft, &fresh, locked);
 	if (!*locked)
 		return r;
 	/* The lock may have been released, so everything has to be checked again. */
@@ -262,7 +262,7 @@ static int32_t resize(call *it, uint32_t size, bool *locked) {
 	} else {
 		pm_shard_copy(&fresh, &it->shard);
 	}
-	pm_overflow_replace(client, request->overflow, it->index, draft);
+	pm_shards_replace(client, request->overflow, it->index, draft);
 	it->shard = fresh;
 	if (is_first)
 		move_rows(it);
@@ -285,9 +285,8 @@ static __attribute__((noinline)) int32_t make_room(call *it, bool *locked) {
 		return 0;
 	if (header_of(it)->refused_ms != 0 && is_recent(it, header_of(it)->refused_ms))
 		return 0;
-	const bool may_allocate =
-			size < had || it->request->keys != 0 ||
-			pm_overflow_has_room(it->client, it->request->overflow, (size - had) * sizeof(pm_limit_cell));
+	const bool may_allocate = size < had || it->request->keys != 0 ||
+	                          pm_shards_has_room(it->client, it->request->overflow, (size - had) * sizeof(pm_limit_cell));
 	const int32_t r = may_allocate ? resize(it, (uint32_t)size, locked) : PLASMID_E_STORE_FULL;
 	if (r == 0)
 		return 1;

@@ -1,6 +1,6 @@
 /** Adds random actors to a scenario. */
 
-import type { Amounts } from "../../../src/tasks/state-machine/budgets.ts";
+import type { Amounts } from "../../../src/tasks/state-machine/resources.ts";
 import type { Random } from "../../support/random.ts";
 import { type ActorSetup, type ClientCall, INCIDENTS, type Incident, type Scenario, troubleMsOf } from "./scenario.ts";
 import { programOf } from "./sketch.ts";

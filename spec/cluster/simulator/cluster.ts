@@ -250,9 +250,9 @@ export class Cluster {
           ({ clients, servedClients }) =>
             clients.values().some(isClient) || servedClients.values().some(number => number !== 0),
         ),
-        groups: state.groups.size + state.overflows.size + state.parked.size,
+        groups: state.groups.size + state.surpluses.size + state.parked.size,
         lines: Number(!state.locating.isEmpty || !state.arriving.isEmpty),
-        offers: streams.posted.size + state.held.size,
+        offers: streams.posted.size + state.pendingOffers.size,
         messages: Number(!isQuiet(state)),
         // A node that cannot be reached is pinged for as long as it is listed.
         timers: Number(state.tickAt < Infinity && this.nodes.every(({ setup }) => setup.defect === undefined)),

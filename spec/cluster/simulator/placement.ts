@@ -1,15 +1,15 @@
 /** Checks where tasks run and in which order, while the cluster has no fault to recover from. */
 
 import type { Requirements } from "../../../src/cluster/tasks/state-machine/events.ts";
-import { type HeldOffer, PLAIN_OVERFLOW } from "../../../src/cluster/tasks/state-machine/state.ts";
+import { type PendingOffer, PLAIN_SURPLUS } from "../../../src/cluster/tasks/state-machine/state.ts";
 import {
   ARGUMENT_ARRIVAL_MS,
   BUSY_NODE_TURN_MS,
   OFFER_DELAY_MS,
   SPARE_RETRY_WAIT_MS,
 } from "../../../src/cluster/timeouts.ts";
-import { blockersOf } from "../../../src/tasks/state-machine/budgets.ts";
 import type { Job } from "../../../src/tasks/state-machine/job.ts";
+import { blockersOf } from "../../../src/tasks/state-machine/resources.ts";
 import { check } from "../../tasks/simulator/pool.ts";
 import type { ServerCall } from "./call.ts";
 import type { Node } from "./node.ts";
@@ -50,11 +50,11 @@ export function bestFor(task: Task, runs = task.runs, candidates = candidatesFor
 }
 
 /** Call it when a node bids for `room` tasks. It may exceed its means only for short tasks, or to give others a turn. */
-export function checkBid(server: Server, { offer, since }: HeldOffer, room: number): void {
+export function checkBid(server: Server, { offer, since }: PendingOffer, room: number): void {
   const { state, queue, node, now } = server;
   const fail = (why: string) => () => `greedy: ${node.id} bids for ${room} tasks of ${offer.owner}, although ${why}`;
   check(!queue.state.isDraining && queue.state.slots > 0, fail("it takes none"));
-  check(!lacksBytes(server), fail("its byte budget is used up"));
+  check(!lacksBytes(server), fail("its limit on input bytes is used up"));
   if (state.workers.values().some(({ ahead }) => ahead > 1)) return;
   for (const [name, amount] of Object.entries(offer.resources ?? {})) {
     const needed = (state.resources.used.get(name) ?? 0) + room * amount;
@@ -62,7 +62,7 @@ export function checkBid(server: Server, { offer, since }: HeldOffer, room: numb
   }
   const { cpus = 1 } = offer;
   const isTurn =
-    (offer.isStuck || (offer.lane !== PLAIN_OVERFLOW && !offer.isOverflow)) && now - since >= BUSY_NODE_TURN_MS;
+    (offer.isStuck || (offer.lane !== PLAIN_SURPLUS && !offer.isOverflow)) && now - since >= BUSY_NODE_TURN_MS;
   check(cpus === 0 || room * cpus <= (isTurn ? node.setup.slots : unusedSlotsOf(server)), fail("it is busy"));
 }
 
@@ -75,7 +75,7 @@ export function checkTakenBack(server: Server, jobs: readonly Job[]): void {
   check(isIdle, () => `greedy: ${node.id} takes back ${jobs.map(({ call }) => call.task)}, although it is busy`);
 }
 
-/** Whether a job waits for the byte budget, and not for an actor. */
+/** Whether a job waits for the limit on input bytes, and not for an actor. */
 export function lacksBytes(server: Server): boolean {
   return server.state.throttled.plainJobs().some(job => !isCrowdedOut(server.callOf(job).task, server.node));
 }
@@ -84,7 +84,7 @@ export function lacksBytes(server: Server): boolean {
 function unusedSlotsOf({ state, queue, node, now }: Server): number {
   let slots = node.setup.slots - state.usedSlots;
   for (const job of state.ready.jobs())
-    if (state.resources.fits(job) && job.cpus <= node.setup.slots - state.heldSlots) slots -= job.cpus;
+    if (state.resources.fits(job) && job.cpus <= node.setup.slots - state.actorSlots) slots -= job.cpus;
   for (const { job, queuedAt, program, hasWaited } of queue.guests.values()) {
     const isExpected = job === undefined || (job.state === "fetching" && !hasWaited);
     if (isExpected && now - queuedAt < ARGUMENT_ARRIVAL_MS) slots -= program.options.cpus ?? 1;

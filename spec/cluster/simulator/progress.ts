@@ -138,7 +138,7 @@ function hasRoomFor(server: Server, job: Job): boolean {
   if (state.usedSlots + job.cpus > queue.state.slots || !state.resources.fits(job)) return false;
   const isNext = (other: Job) =>
     other.state === "fetching" ||
-    (other.state === "ready" && state.resources.fits(other) && other.cpus <= queue.state.slots - state.heldSlots);
+    (other.state === "ready" && state.resources.fits(other) && other.cpus <= queue.state.slots - state.actorSlots);
   // A guest has a right to its resources, and for a while to a slot.
   const isExpected = ({ job: other, queuedAt, program }: ServerCall) =>
     !(isOnWorker(other?.state ?? "new") || other?.state === "hosting") &&

@@ -1,7 +1,7 @@
 /** Random clusters, programs and faults for the simulator. */
 
 import { DEFAULT_TIMEOUTS } from "../../../src/base/timeouts.ts";
-import type { Amounts } from "../../../src/tasks/state-machine/budgets.ts";
+import type { Amounts } from "../../../src/tasks/state-machine/resources.ts";
 import type { Random } from "../../support/random.ts";
 import { BYTE_LIMIT, type Program, type Step } from "../../tasks/simulator/scenario.ts";
 
@@ -220,7 +220,7 @@ export function scenarioOf(random: Random): Scenario {
     const [owner, client] = isShuffle ? [0, 1] : [pick(...owners), isOtherClient!() ? 2 : 1];
     const earlier = [...calls.keys()].filter(i => calls[i]!.owner === owner && calls[i]!.client === client);
     const program = programOf(earlier);
-    // The second half of a shuffle reads three results each, which together may exceed the byte budget.
+    // The second half of a shuffle reads three results each, which together may exceed the limit on input bytes.
     const read = isShuffle && 2 * calls.length >= count ? [0, 1, 2].map(() => pick(...earlier)) : program.needs;
     at += isShuffle ? 0 : pick(0, 0, 0, 0, 5, 60);
     calls.push({ at, owner, client, program: { ...program, needs: read } });

@@ -1,7 +1,7 @@
 import { MAX_OFFERS } from "../../../src/cluster/tasks/state-machine/offers.ts";
 import type { State } from "../../../src/cluster/tasks/state-machine/state.ts";
-import { TOLERANCE } from "../../../src/tasks/state-machine/budgets.ts";
 import { isAway } from "../../../src/tasks/state-machine/job.ts";
+import { TOLERANCE } from "../../../src/tasks/state-machine/resources.ts";
 
 /**
  * Derives every index and counter again from the tasks and guests. Call it once all effects have been performed.
@@ -19,7 +19,7 @@ export function validate(state: State): void {
     check(state.dialogs.get(dialog.node) === dialog, "an ended dialog");
 }
 
-function validateTasks({ tasks, groups, overflows, dialogs, parked }: State): void {
+function validateTasks({ tasks, groups, surpluses, dialogs, parked }: State): void {
   for (const [job, { state, group, dialog }] of tasks) {
     check(isAway(job.state), "the job of a task");
     check((state === "offered") === (group !== undefined && groups.get(group.name) === group), "the group of a task");
@@ -30,7 +30,7 @@ function validateTasks({ tasks, groups, overflows, dialogs, parked }: State): vo
   check(sum([...groups.values()].map(({ jobs }) => jobs.size)) === count("offered"), "the sizes of the groups");
   check(sum([...dialogs.values()].map(({ granted }) => granted.size)) === count("granted"), "the granted tasks");
   check(parked.size === count("parked"), "the parked tasks");
-  for (const { offers } of [...overflows.values(), ...groups.values()])
+  for (const { offers } of [...surpluses.values(), ...groups.values()])
     check(offers.size <= MAX_OFFERS, "the window of offers");
 }
 

@@ -1,7 +1,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { join } from "node:path";
-import { Budget, type Release } from "../../../src/base/async/budget.ts";
 import { runStepsAsync } from "../../../src/base/async/steps.ts";
+import { type Release, WeightedSemaphore } from "../../../src/base/async/weighted-semaphore.ts";
 import { decode } from "../../../src/codec/index.ts";
 import { AbortedError, Store } from "../../../src/index.ts";
 import { Bodies } from "../../../src/server/converters/bodies.ts";
@@ -15,9 +15,9 @@ const NEVER = new AbortController().signal;
 
 /** Takes the whole budget of a server's copies, as stalled clients do. */
 async function exhaust(server: TestServer): Promise<Release> {
-  using tryTake = spyOn(Budget.prototype, "tryTake");
+  using tryTake = spyOn(WeightedSemaphore.prototype, "tryTake");
   await server.fetch("/v1/stores/main/stats");
-  const budget = tryTake.mock.contexts[0] as Budget;
+  const budget = tryTake.mock.contexts[0] as WeightedSemaphore;
   const releases = Array.from({ length: 4 }, () => budget.tryTake(Number.POSITIVE_INFINITY)!);
   return () => {
     for (const release of releases) release();
@@ -59,7 +59,7 @@ test("large copied responses wait for memory, but views and small responses do n
   expect(await (await server.fetch(`${OBJECTS}/text`)).bytes()).toEqual(new TextEncoder().encode(values.text));
   const json = { accept: "application/json" };
   expect((await server.fetch(`${OBJECTS}/text`, { headers: { ...json, range: "bytes=0-9" } })).status).toBe(206);
-  using take = spyOn(Budget.prototype, "take");
+  using take = spyOn(WeightedSemaphore.prototype, "take");
   const paths = [`${OBJECTS}/text`, `${OBJECTS}/blob`, `${OBJECTS}?limit=200`, "/v1/stores/main/preview?name=tree"];
   const waiting = paths.map(async (path, i) => (await server.fetch(path, { headers: i === 0 ? json : {} })).bytes());
   while (take.mock.calls.filter(([amount]) => amount > 1).length < paths.length) await Bun.sleep(1);
@@ -71,7 +71,7 @@ test("large copied responses wait for memory, but views and small responses do n
 });
 
 test("a budget grants requests in order, and drops an aborted request", async () => {
-  const budget = new Budget(10);
+  const budget = new WeightedSemaphore(10);
   const first = budget.tryTake(6)!;
   const gone = new AbortController();
   const second = budget.take(6, gone.signal);

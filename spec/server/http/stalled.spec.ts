@@ -3,7 +3,7 @@ import { EventEmitter, once } from "node:events";
 import type { ServerResponse } from "node:http";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { Budget } from "../../../src/base/async/budget.ts";
+import { WeightedSemaphore } from "../../../src/base/async/weighted-semaphore.ts";
 import { Store } from "../../../src/index.ts";
 import { sendLargeJson } from "../../../src/server/http/send.ts";
 import { StallWatch } from "../../../src/server/http/stall-watch.ts";
@@ -69,7 +69,7 @@ test("large bodies are decoded one at a time, and small ones do not wait", async
     socket.write(`PUT /v1/stores/main/objects/${name}?pin HTTP/1.1\r\n${head}\r\n\r\n${part}`);
     return socket;
   };
-  using take = spyOn(Budget.prototype, "take");
+  using take = spyOn(WeightedSemaphore.prototype, "take");
   const text = "x".repeat(100_000);
   const sockets = [1, 2, 3, 4].map(i => begin(`unfinished${i}`, 64 * MIB, text));
   try {

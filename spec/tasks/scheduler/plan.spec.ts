@@ -5,8 +5,8 @@ import { type Random, randomFrom } from "../../support/random.ts";
 
 const WORKERS = 4;
 const SIZE = 2 ** 18;
-const BUDGET = 16;
-const LIMITS = { budget: BUDGET * SIZE, window: 2 * WORKERS };
+const SHARE = 16;
+const LIMITS = { share: SHARE * SIZE, window: 2 * WORKERS };
 
 const sizeOf = (task: string) => (task === "small" ? 0 : SIZE);
 
@@ -104,7 +104,7 @@ test.each(SHAPES)("%s needs little more space than on one worker", (_, needed, b
     const random = randomFrom(seed);
     const graph = new Graph();
     build(graph, random);
-    expect(graph.run(random)).toBeLessThanOrEqual(Math.max(needed, BUDGET) + LIMITS.window + WORKERS);
+    expect(graph.run(random)).toBeLessThanOrEqual(Math.max(needed, SHARE) + LIMITS.window + WORKERS);
   }
 });
 
@@ -187,7 +187,7 @@ test("the consumers of a failed step are released without their other inputs", (
   expect(graph.plan.release(LIMITS)).toContain(first);
 });
 
-test("all steps that free space are released, also far beyond the budget", () => {
+test("all steps that free space are released, also far beyond the share", () => {
   const graph = new Graph();
   const leaves = graph.leaves(100);
   graph.reduce(leaves, 2);

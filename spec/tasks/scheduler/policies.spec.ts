@@ -1,4 +1,4 @@
-/** Retries, priorities, scaling, the byte budget, and what a pool without workers shares with the others. */
+/** Retries, priorities, scaling, the limit on input bytes, and what a pool without workers shares with the others. */
 import { describe, expect, spyOn, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -18,7 +18,7 @@ export function* outdatedEvents(world: World, jobs: readonly Job[]): Generator<E
     if (hasEnded || isAway || job.worker !== 0 || isIn("hosting")) yield { type: "release", job };
     if (!world.hasTimer(job)) yield { type: "timer", job };
     if (!isIn("assigned", "importing")) yield { type: "recall", jobs: [job] };
-    if (!job.isHeld) yield { type: "resume", job, isPreferred: true };
+    if (!job.isPostponed) yield { type: "resume", job, isPreferred: true };
     if (hasEnded) yield { type: "cancel", job, isEnforced: true };
     if (!isAway) {
       yield { type: "returned", job, isFirst: true, failure };

@@ -92,7 +92,7 @@ export function scenarioOf(random: Random): Scenario {
     },
   );
   const types: readonly Incident["type"][] = isInline
-    ? ["cancel", "kill", "disconnect", "replace", "rest", "clear", "close", "echo", "hold"]
+    ? ["cancel", "kill", "disconnect", "replace", "rest", "clear", "close", "echo", "postpone"]
     : [...INCIDENTS.filter(type => type !== "fill" && type !== "reclaim"), "crash", "cancel", "kill", "steal"];
   const incidents = Array.from({ length: pick(0, 1, 2, 4) }, (): Incident => {
     return { at: random(pick(50, 150)), type: pick(...types), target: random(100) };

@@ -93,7 +93,7 @@ export const INCIDENTS = [
   "reclaim",
   "lose",
   // The planner holds jobs back, or a worker asks to be relieved of its queue.
-  "hold",
+  "postpone",
   "unqueue",
   // Events come too late or twice.
   "echo",

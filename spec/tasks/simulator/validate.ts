@@ -1,4 +1,3 @@
-import { MAX_UNITS, TOLERANCE } from "../../../src/tasks/state-machine/budgets.ts";
 import {
   holdsBytes,
   isAway,
@@ -9,6 +8,7 @@ import {
   type Job,
 } from "../../../src/tasks/state-machine/job.ts";
 import type { JobQueue } from "../../../src/tasks/state-machine/job-queue.ts";
+import { MAX_UNITS, TOLERANCE } from "../../../src/tasks/state-machine/resources.ts";
 import { MAX_EXTRA_WORKERS } from "../../../src/tasks/state-machine/scale.ts";
 import type { State } from "../../../src/tasks/state-machine/state.ts";
 import type { Worker } from "../../../src/tasks/state-machine/worker.ts";
@@ -44,7 +44,7 @@ function validateJob({ jobs, workers, leaders }: State, job: Job): void {
   check(isOnWorker(state) ? workers.has(job.worker) : job.worker === 0 && !job.isIsolated, "the worker of a job");
   check(job.retries - job.excused <= job.call.options.retries, "the retries of a job");
   check(job.inputs.length === 0 || state === "throttled" || holdsBytes(state), "the inputs of a job");
-  check(!job.isHeld || state === "waiting" || isAway(state), "the state of a held job");
+  check(!job.isPostponed || state === "waiting" || isAway(state), "the state of a postponed job");
   check(job.pack === undefined || (state === "ready" && job.pack.size > 0 && leaders.has(job)), "the pack of a job");
   const isTimed = job.call.options.timeoutMs !== undefined && (state === "running" || state === "importing");
   const mayHaveTimer = state === "cancelling" || state === "withdrawing";
@@ -85,13 +85,13 @@ function validateQueue(queue: JobQueue, all: readonly Job[], belongs: (job: Job)
   check(queue.plainCount === plainCount && ofLevels === plainCount, "the count of plain jobs");
 }
 
-function validateActors({ actorJobs, heldSlots, config }: State, all: readonly Job[]): void {
+function validateActors({ actorJobs, actorSlots, config }: State, all: readonly Job[]): void {
   const jobs = all.filter(job => job.call.actor !== undefined);
   check(actorJobs.size === jobs.length && jobs.every(job => actorJobs.has(job)), "the jobs of actors");
   for (const job of all)
     check(job.call.actor === undefined ? job.state !== "hosting" : job.worker === 0, "the state of an actor's job");
   const held = jobs.reduce((sum, { state, cpus }) => sum + (state === "hosting" ? cpus : 0), 0);
-  check(heldSlots === held && held <= config.slots, "the slots of actors");
+  check(actorSlots === held && held <= config.slots, "the slots of actors");
 }
 
 function holdsResources({ worker, state, call }: Job): boolean {

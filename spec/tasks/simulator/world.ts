@@ -337,7 +337,7 @@ export class World extends Pool<TrackedCall> {
     const { needs, program } = this.callOf(job);
     const inputs = program.inputs.map(i => ({ key: `${i}`, bytes: bytesOf(i), isRemote: i % 2 === 1 }));
     const byteLimit = inputs.length > 0 ? BYTE_LIMIT : Infinity;
-    check(job.call.needs !== undefined && !job.isHeld, () => 'needless: "resolve"');
+    check(job.call.needs !== undefined && !job.isPostponed, () => 'needless: "resolve"');
     this.#resolving.push(job);
     this.whenStored(needs, () => {
       this.#resolving.splice(this.#resolving.indexOf(job), 1);
@@ -378,7 +378,7 @@ export class World extends Pool<TrackedCall> {
     if (type === "reclaim") reclaim(this);
     if (type === "echo") this.#echo();
     if (type === "unqueue") for (const worker of this.state.workers.values()) this.emit({ type, worker });
-    if (type === "hold")
+    if (type === "postpone")
       for (const job of jobs) {
         if (this.random(4) === 0) continue;
         this.emit({ type, job });

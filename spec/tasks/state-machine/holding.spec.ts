@@ -23,7 +23,7 @@ function poolWith(calls: readonly { priority?: number; needs?: [] }[]) {
 
 test("preferred jobs are queued in order, ahead of the others with the same priority", () => {
   const { emit, jobs, queued } = poolWith([{}, {}, {}, {}, {}, { priority: 1 }]);
-  for (const job of jobs.slice(1, 5)) emit({ type: "hold", job });
+  for (const job of jobs.slice(1, 5)) emit({ type: "postpone", job });
   expect(queued()).toEqual([5, 0]);
   emit({ type: "resume", job: jobs[1]!, isPreferred: false });
   emit({ type: "resume", job: jobs[4]!, isPreferred: true });
@@ -34,11 +34,11 @@ test("preferred jobs are queued in order, ahead of the others with the same prio
   expect(queued()).toEqual([5, 4, 2, 0, 1]);
 });
 
-test("a held job resolves its arguments only once it is resumed", () => {
+test("a postponed job resolves its arguments only once it is resumed", () => {
   const { emit, jobs, queued } = poolWith([{ needs: [] }]);
   const job = jobs[0]!;
   const resolved: Event = { type: "resolved", job, inputs: [], byteLimit: Infinity };
-  emit({ type: "hold", job });
+  emit({ type: "postpone", job });
   emit(resolved);
   expect(queued()).toEqual([]);
   expect(emit({ type: "resume", job, isPreferred: false })).toEqual(["resolve"]);
@@ -47,11 +47,11 @@ test("a held job resolves its arguments only once it is resumed", () => {
   expect(queued()).toEqual([0]);
 });
 
-test("a held job stays held when it returns from the cluster", () => {
+test("a postponed job stays held when it returns from the cluster", () => {
   const { emit, jobs, queued } = poolWith([{}]);
   const job = jobs[0]!;
   emit({ type: "sendAway", job });
-  emit({ type: "hold", job });
+  emit({ type: "postpone", job });
   expect(emit({ type: "returned", job, isFirst: true, failure: undefined })).toEqual([]);
   expect(queued()).toEqual([]);
   emit({ type: "resume", job, isPreferred: false });

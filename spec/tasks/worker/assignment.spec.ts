@@ -1,7 +1,7 @@
 /** What `taskContext()` says about a task's attempt and the units of its resources. */
 import { expect, test } from "bun:test";
 import { Pool } from "../../../src/tasks/index.ts";
-import { MAX_UNITS, Resources } from "../../../src/tasks/state-machine/budgets.ts";
+import { MAX_UNITS, Resources } from "../../../src/tasks/state-machine/resources.ts";
 import { cleanUpAfterEach, directory, freshName } from "../../store/fresh.ts";
 import * as tasks from "../assignment-tasks.ts";
 

@@ -90,13 +90,13 @@ interface Sink {
 class Storage {
   readonly fail: (reason: string) => never;
   readonly #sinks: Sink[] = [];
-  #budget: number;
+  #costLeft: number;
   #size = 0;
   #committedSize = 0;
   #scratch = Buffer.alloc(0);
 
-  constructor(budget: number, fail: (reason: string) => never) {
-    this.#budget = budget;
+  constructor(maxCost: number, fail: (reason: string) => never) {
+    this.#costLeft = maxCost;
     this.fail = fail;
   }
 
@@ -105,10 +105,10 @@ class Storage {
     return this.#sinks.at(-1)!;
   }
 
-  /** Charges `cost`, measured in bytes copied, to the budget. The default is the cost of one pass over all sinks. */
+  /** Charges `cost`, measured in bytes copied, to the limit. The default is the cost of one pass over all sinks. */
   spend(cost = this.#sinks.length): void {
-    this.#budget -= cost;
-    if (this.#budget < 0) this.fail(`their values expand to more than ${MAX_EXPANSION} times their size`);
+    this.#costLeft -= cost;
+    if (this.#costLeft < 0) this.fail(`their values expand to more than ${MAX_EXPANSION} times their size`);
   }
 
   /** Makes room for `count` more bytes, and returns their position. Replaces `sink.bytes` if it must grow. */

@@ -39,22 +39,22 @@ export async function* decodeTextStream(
   declared?: Encoding,
 ): AsyncGenerator<string> {
   let decoder: Decoder | undefined;
-  let held: Uint8Array = new Uint8Array(0);
+  let rest: Uint8Array = new Uint8Array(0);
   let line = 1;
   let isStart = true;
   for await (const chunk of chunks) {
     decoder ??= decoderOf(checkedEncodingOf(chunk, declared), { fatal: true, ignoreBOM: true });
-    const bytes = held.length === 0 ? chunk : Buffer.concat([held, chunk]);
+    const bytes = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
     const end = completeLength(bytes, decoder.encoding);
     // UTF is cut between characters, so it needs no streaming mode, which is slower. Other encodings need it:
     // they have characters of several bytes, and without it Node.js 24.0 decodes Windows-1252 as Latin-1.
     const text = decode(decoder, bytes.subarray(0, end), line, !decoder.encoding.startsWith("utf-"));
-    held = bytes.subarray(end);
+    rest = bytes.subarray(end);
     line += countLineBreaks(text);
     yield isStart && text.startsWith("\ufeff") ? text.slice(1) : text;
     isStart &&= end === 0;
   }
-  const text = decoder === undefined ? "" : decode(decoder, held, line, false);
+  const text = decoder === undefined ? "" : decode(decoder, rest, line, false);
   yield isStart && text.startsWith("\ufeff") ? text.slice(1) : text;
 }
 

@@ -7,11 +7,11 @@
 const TASK_BYTES = 600;
 const REF_BYTES = 200;
 
-/** One task may take this share of the budget, so that it cannot displace all the others. */
+/** One task may take this share of the limit, so that it cannot displace all the others. */
 const MAX_TASK_SHARE = 1 / 4;
 const MAX_TASK_BYTES = 16 << 20;
 
-/** A full graph is trimmed to this share of the budget, because finding the oldest entry takes a scan. */
+/** A full graph is trimmed to this share of the limit, because finding the oldest entry takes a scan. */
 const TRIMMED_SHARE = 31 / 32;
 
 /** At least this many results without lineage are remembered, to explain their loss. */
@@ -124,7 +124,7 @@ export class LineageGraph<D extends Derivation> {
     return costOf(bytes, refCount) <= Math.min(this.#options.maxBytes * MAX_TASK_SHARE, MAX_TASK_BYTES);
   }
 
-  /** Adds a task, or replaces an earlier submission of it. Drops the oldest entries to stay within the budget. */
+  /** Adds a task, or replaces an earlier submission of it. Drops the oldest entries to stay within the limit. */
   add(derivation: D): void {
     const entry: Entry<D> = { derivation, node: undefined, isRunning: false, refusal: undefined, freed: undefined };
     const earlier = this.#byResult.get(derivation.results[0]!);
@@ -148,7 +148,7 @@ export class LineageGraph<D extends Derivation> {
     return this.#uses.has(id) && !this.#byResult.has(id) && !this.#retained.has(id);
   }
 
-  /** Charges such an input to the budget. If it fits, returns true, and the caller retains it until `onRelease`. */
+  /** Charges such an input to the limit. If it fits, returns true, and the caller retains it until `onRelease`. */
   retain(id: string, bytes: number): boolean {
     const { maxBytes, maxRetainedBytes } = this.#options;
     if (this.#retainedBytes + bytes > maxRetainedBytes || this.bytes + bytes > maxBytes) return false;

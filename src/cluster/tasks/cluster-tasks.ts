@@ -154,7 +154,7 @@ export class ClusterTasks implements Placement {
   }
 
   #submit(store: Store, job: Job): void {
-    if (job.state !== "away" || job.isHeld) return;
+    if (job.state !== "away" || job.isPostponed) return;
     job.queuedAt = now();
     const best = bestNodeFor(job.call, store, this.#deps.node);
     this.#queue.emit({ type: "submit", job, node: typeof best === "string" ? best : undefined });

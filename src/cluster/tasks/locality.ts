@@ -40,6 +40,6 @@ export function bestNodeFor(call: TaskCall, store: Store, node: NodeService): st
   const choose = () => nearHome ?? best.node;
   if (queries.length === 0) return choose();
   const answered = Promise.allSettled(queries);
-  // With `near`, the sizes only serve the byte budget, so a slow node must not hold up the call.
+  // With `near`, the sizes only serve the limit on input bytes, so a slow node must not hold up the call.
   return (near === undefined ? answered : race(answered, { timeoutMs: PEER_RETRY_MS })).then(choose);
 }

@@ -6,7 +6,7 @@ import { refsOf } from "../../store/access.ts";
 import type { NodeInfo } from "../../store/cluster-client/local-server.ts";
 import type { Store } from "../../store/store.ts";
 import { bytesHere } from "../../tasks/protocol/arguments.ts";
-import type { ActorShare, Amounts } from "../../tasks/state-machine/budgets.ts";
+import type { ActorShare, Amounts } from "../../tasks/state-machine/resources.ts";
 import type { ClusterNode } from "../directory/node.ts";
 import { queueName } from "../link/protocol.ts";
 import type { NodeService } from "../node-service.ts";

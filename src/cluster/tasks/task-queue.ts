@@ -92,7 +92,7 @@ export class TaskQueue implements ClusterQueue {
     this.emit({ type: "retry", job });
   }
 
-  hold(job: Job): void {
+  postpone(job: Job): void {
     if (this.state.tasks.has(job)) this.emit({ type: "closed", job, isKept: false });
   }
 

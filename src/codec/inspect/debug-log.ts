@@ -7,7 +7,7 @@ export function debugLog(level: number): EncodeObserver {
   return {
     started: value => log(`encoding ${show(value)}`),
     encoded: (message, buffers) => logMessage(message, buffers, level),
-    overflowed: () => log("it did not fit"),
+    outgrewBuffer: () => log("it did not fit"),
     failed: error => log(`failed: ${error instanceof Error ? error.message : String(error)}`),
   };
 }

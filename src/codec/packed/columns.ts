@@ -36,7 +36,7 @@ export function readColumns(
 ): object[] {
   if (depth >= decoder.recursion) decoder.failDepth();
   const count = decoder.readUint();
-  // The objects are allocated before their columns are read, so charge the element budget now and refund it column by
+  // The objects are allocated before their columns are read, so charge the element limit now and refund it column by
   // column. Otherwise nested records with forged counts could exhaust memory.
   decoder.chargeElements(count * width);
   const objects = decoder.isGraph ? builder.shells(count) : null;

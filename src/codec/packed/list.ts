@@ -191,7 +191,7 @@ function writeSplitHeader(encoder: ValueEncoder, count: number, missed: readonly
 
 /**
  * Reads a split list that ends at `end`. `slot` is the back-reference number reserved for the list, and `readSublist`
- * reads one of its two lists, which charge the elements to the budget.
+ * reads one of its two lists, which charge the elements to the limit.
  */
 function readSplit(decoder: ValueDecoder, end: number, slot: number, readSublist: () => unknown[]): unknown[] {
   const start = decoder.p;

@@ -42,7 +42,7 @@ export abstract class Input {
    * Remaining number of elements that container headers may declare. Each takes at least one byte, so the total can't
    * exceed the message size. Without this limit, nested headers could allocate quadratic memory.
    */
-  protected budget = 0;
+  protected elementsLeft = 0;
   /** The last error thrown by `fail`, to distinguish it from errors thrown by user code. */
   protected failure: DecodeError | null = null;
   /** Remaining bytes of address space that resizable buffers may reserve. */
@@ -50,7 +50,7 @@ export abstract class Input {
   /** Maximum number of resizable buffers per message. */
   protected maxResizable = MAX_RESIZABLE;
   private resizable = 0;
-  /** Time budget for superlinear work; null for the default, which grows with the message size. */
+  /** Time limit for superlinear work; null for the default, which grows with the message size. */
   protected maxWorkMs: number | null = null;
   private workMs = 0;
   private view: DataView | null = null;
@@ -74,7 +74,7 @@ export abstract class Input {
     this.start = start;
     this.p = start;
     this.end = end;
-    this.budget = end - start;
+    this.elementsLeft = end - start;
     this.windowStart = end;
     // A short message has only one window, so recent messages decide whether creating it pays off.
     if (end - start < WINDOW_BYTES) return;
@@ -114,20 +114,20 @@ export abstract class Input {
     return this.fail("the message is cut off");
   }
 
-  /** @internal Charges `count` elements to the budget, for a container whose header was just read. */
+  /** @internal Charges `count` elements to the limit, for a container whose header was just read. */
   chargeElements(count: number): void {
-    this.budget -= count;
-    if (this.budget < 0) this.fail(`${count} elements exceed the message size or maxElements`, this.p - 1);
+    this.elementsLeft -= count;
+    if (this.elementsLeft < 0) this.fail(`${count} elements exceed the message size or maxElements`, this.p - 1);
     if (count > MAX_ARRAY_LENGTH)
       this.fail(`${count} elements exceed this runtime's limit for a container`, this.p - 1);
   }
 
   /** @internal Refunds elements that were charged in advance, just before a nested container charges them again. */
   refundElements(count: number): void {
-    this.budget += count;
+    this.elementsLeft += count;
   }
 
-  /** @internal Reads a required array header, charges its count to the budget and returns it. */
+  /** @internal Reads a required array header, charges its count to the limit and returns it. */
   readArrayCount(): number {
     const start = this.p;
     const lead = this.readByte();
@@ -139,7 +139,7 @@ export abstract class Input {
     return count;
   }
 
-  /** Charges superlinear work to the time budget. `ms` is an estimate, so the outcome is the same on every machine. */
+  /** Charges superlinear work to the time limit. `ms` is an estimate, so the outcome is the same on every machine. */
   chargeWork(ms: number, what: string): void {
     this.workMs -= ms;
     if (this.workMs < 0)

@@ -11,8 +11,8 @@ export class ReusableOutput extends Output {
   protected readonly ownChunks = new DeferredChunks();
   /** Size of the header that was inserted before the message after it was written. */
   protected headBytes = 0;
-  /** Whether a message that overflows the caller's memory continues in the output's own. */
-  protected mayOverflow = false;
+  /** Whether a message that outgrows the caller's memory continues in the output's own. */
+  protected mayOutgrow = false;
   private readonly own = { bytes: this.bytes, view: this.view };
   /** The memory of the last message that exceeded `MAX_RETAINED_BYTES`. */
   private large: WeakRef<Uint8Array> | null = null;
@@ -71,17 +71,17 @@ export class ReusableOutput extends Output {
     this.own.view = this.view;
   }
 
-  /** Call after a message that began in the caller's memory with `mayOverflow` set. */
-  protected endOverflow(): void {
-    this.mayOverflow = false;
+  /** Call after a message that began in the caller's memory with `mayOutgrow` set. */
+  protected endOutgrowing(): void {
+    this.mayOutgrow = false;
     if (this.fixed) return;
     this.recycle();
     this.deferredChunks = this.ownChunks;
   }
 
-  /** Moves the bytes before `p` to the output's own memory, if `mayOverflow` allows it. */
+  /** Moves the bytes before `p` to the output's own memory, if `mayOutgrow` allows it. */
   protected override leaveFixed(p: number, size: number): void {
-    if (!this.mayOverflow) super.leaveFixed(p, size);
+    if (!this.mayOutgrow) super.leaveFixed(p, size);
     const written = this.bytes.subarray(0, p);
     this.useOwn();
     // Copy large byte arrays immediately. Deferring them would need a new buffer at the end, which costs more.

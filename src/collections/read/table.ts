@@ -4,7 +4,7 @@ import type { DecoderOptions } from "../../codec/decoder.ts";
 import type { FromStore } from "../../codec/wire/parts.ts";
 import { sealedBytes } from "../../native/views.ts";
 import { DELETED, type Layout, MAX_TAIL_BYTES, MAX_TAIL_ENTRIES } from "../format.ts";
-import { CHUNK_MASK, firstSlot, hashOf, MISMATCH_COST, PROBE_BUDGET, tagOf } from "../hash.ts";
+import { CHUNK_MASK, firstSlot, hashOf, MAX_PROBE_COST, MISMATCH_COST, tagOf } from "../hash.ts";
 import type { Key } from "../keys.ts";
 import { checkNotReleased, failReleased, Items } from "./cursor.ts";
 import { byteLengthOf, sizeHint, sizeOf } from "./layout.ts";
@@ -95,14 +95,14 @@ export class Table {
     if (index.length === 0) failReleased(index);
     const tag = tagOf(hash);
     let slot = firstSlot(hash, index.length);
-    for (let budget = PROBE_BUDGET; budget > 0; budget--) {
+    for (let left = MAX_PROBE_COST; left > 0; left--) {
       const word = index[slot + 1]!;
       if (word === 0) break;
       if ((word & ~CHUNK_MASK) === tag) {
         this.reader.openAt(this.items, word & CHUNK_MASK, index[slot]! >>> 0);
         this.#slot = slot;
         if (this.reader.matchKey(key)) return this.reader;
-        budget -= MISMATCH_COST;
+        left -= MISMATCH_COST;
       }
       slot = slot + 2 === index.length ? 0 : slot + 2;
     }

@@ -10,7 +10,7 @@ import { Cursor, Items } from "../read/cursor.ts";
 import { sizeOf } from "../read/layout.ts";
 import { ValueReader } from "../read/value-reader.ts";
 import { AreaBuilder } from "./area-builder.ts";
-import { CopyBudget, EntryCopier } from "./entry-copier.ts";
+import { CopyLimit, EntryCopier } from "./entry-copier.ts";
 import { IndexBuilder, type Keys, seedsFrom } from "./index-builder.ts";
 import { sortedOrder } from "./sort.ts";
 import { ValueWriter } from "./value-writer.ts";
@@ -117,10 +117,10 @@ export class Builder {
     if (this.#isLayer && this.adoptTables(source)) {
       const items = new Items(source.entries);
       const cursor = new Cursor();
-      const budget = new CopyBudget(source);
+      const limit = new CopyLimit(source);
       return item => {
         cursor.open(items, item);
-        budget.spend(cursor.end - cursor.p, cursor);
+        limit.spend(cursor.end - cursor.p, cursor);
         entries.addCopy(cursor.view, items.offsets[item]!, cursor.end);
       };
     }

@@ -30,7 +30,7 @@ export class EntryCopier {
   /** Maps the source's string and shape numbers to the writer's, plus 1. Zero means that none is assigned yet. */
   readonly #stringNumbers: number[];
   readonly #shapeNumbers: number[];
-  readonly #budget: CopyBudget;
+  readonly #limit: CopyLimit;
 
   constructor(source: f.Layout, writer: ValueWriter) {
     this.#writer = writer;
@@ -40,7 +40,7 @@ export class EntryCopier {
     this.#version = source.version;
     this.#stringNumbers = new Array(source.strings?.[0].length ?? 0).fill(0);
     this.#shapeNumbers = new Array(source.shapes?.[0].length ?? 0).fill(0);
-    this.#budget = new CopyBudget(source);
+    this.#limit = new CopyLimit(source);
   }
 
   /**
@@ -51,7 +51,7 @@ export class EntryCopier {
   copy(item: number, p: number, entry: number): number {
     const reader = this.#reader;
     reader.open(this.#entries, item);
-    this.#budget.spend(reader.end - reader.p, reader);
+    this.#limit.spend(reader.end - reader.p, reader);
     reader.startValue();
     const tag = reader.peek();
     if (tag === f.ARRAY_KEY) this.#writer.version = 2;
@@ -231,7 +231,7 @@ export class EntryCopier {
     reader.enter();
     const message = reader.readMessage();
     reader.end = outerEnd;
-    for (const { length } of message.buffers) this.#budget.spend(length, reader);
+    for (const { length } of message.buffers) this.#limit.spend(length, reader);
     if (this.#version > 1 && Buffer.prototype.includes.call(message.bytes, COLLECTION_MARK)) writer.version = 2;
     // Refs get new numbers, which may be wider and so change the enclosing sizes. Such a message is encoded again.
     if (this.#hasRefs && mayHaveRefs(message.bytes)) return writer.writeMessage(reader.decode(message), p, null);
@@ -245,7 +245,7 @@ function mayHaveRefs(message: Uint8Array): boolean {
 }
 
 /** Limits the bytes copied from a table to the table's size. In a damaged one, entries could overlap without limit. */
-export class CopyBudget {
+export class CopyLimit {
   #bytes: number;
 
   constructor({ entries, buffers }: Layout) {

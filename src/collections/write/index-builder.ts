@@ -1,6 +1,6 @@
 import { fillRandom } from "../../runtime/values/random.ts";
 import type { Area } from "../format.ts";
-import { CHUNK_MASK, firstSlot, MISMATCH_COST, PROBE_BUDGET, tagOf } from "../hash.ts";
+import { CHUNK_MASK, firstSlot, MAX_PROBE_COST, MISMATCH_COST, tagOf } from "../hash.ts";
 import { isSameKey, type Key } from "../keys.ts";
 import { free } from "./byte-writer.ts";
 
@@ -38,7 +38,7 @@ export class IndexBuilder {
 
   /** Inserts all keys, and yields between steps. */
   static *build(keys: Keys, newSeed = randomSeed, slotsPerEntry = SLOTS_PER_ENTRY): Generator<void, IndexBuilder> {
-    // Lookups stop at `PROBE_BUDGET`, so retry with another seed if any key needs more probes than that.
+    // Lookups stop at `MAX_PROBE_COST`, so retry with another seed if any key needs more probes than that.
     for (let slots = keys.count * slotsPerEntry; ; slots *= GROWTH_PER_RETRY) {
       const builder = new IndexBuilder(keys, newSeed() | 1, slots);
       for (let start = 0; builder.#insertRange(start, Math.min(start + KEYS_PER_STEP, keys.count)); ) {
@@ -61,7 +61,7 @@ export class IndexBuilder {
     const hash = keys.hashAt(entry, this.seed);
     const tag = tagOf(hash);
     let slot = firstSlot(hash, slots.length);
-    for (let budget = PROBE_BUDGET; budget > 0; budget--) {
+    for (let left = MAX_PROBE_COST; left > 0; left--) {
       if (slots[slot + 1] === 0) {
         slots[slot] = entry;
         slots[slot + 1] = tag;
@@ -69,7 +69,7 @@ export class IndexBuilder {
       }
       if (slots[slot + 1] === tag) {
         if (isSameKey(keys.keyAt(slots[slot]!), keys.keyAt(entry))) return this.#replace(slots[slot]!, entry);
-        budget -= MISMATCH_COST;
+        left -= MISMATCH_COST;
       }
       slot = slot + 2 === slots.length ? 0 : slot + 2;
     }

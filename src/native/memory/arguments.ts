@@ -12,7 +12,7 @@ export class Arguments {
   /** The free range of the current block, from which arguments are bump-allocated. */
   #next = 0;
   #end = 0;
-  readonly #overflowBlocks: number[] = [];
+  readonly #extraBlocks: number[] = [];
   readonly #copied: { from: Uint8Array; at: number }[] = [];
   /** For each struct, the arrays that its pointer fields refer to, by offset. WebAssembly cannot address JS arrays. */
   readonly pointers: WeakMap<ArrayBufferView, Map<number, ArrayBufferView>> = new WeakMap();
@@ -49,8 +49,8 @@ export class Arguments {
   end(): void {
     const { bytes, exports } = this.#instance;
     for (const { from, at } of this.#copied) from.set(bytes.subarray(at, at + from.length));
-    for (const at of this.#overflowBlocks) exports.host_memory_give(at);
-    this.#copied.length = this.#overflowBlocks.length = 0;
+    for (const at of this.#extraBlocks) exports.host_memory_give(at);
+    this.#copied.length = this.#extraBlocks.length = 0;
     this.#next = this.#scratch;
     this.#end = this.#scratch + SCRATCH_BYTES;
   }
@@ -78,7 +78,7 @@ export class Arguments {
     const at = this.#instance.exports.host_memory_take(size) >>> 0;
     if (at === 0)
       throw new OutOfMemoryError(`the stores of this process have no memory for an argument of ${room} bytes`);
-    this.#overflowBlocks.push(at);
+    this.#extraBlocks.push(at);
     this.#next = at;
     this.#end = at + size;
   }

@@ -1,4 +1,4 @@
-import { Budget, type Release } from "../../base/async/budget.ts";
+import { type Release, WeightedSemaphore } from "../../base/async/weighted-semaphore.ts";
 import type { Body } from "../http/response-formats.ts";
 import type { Converted } from "./converter-messages.ts";
 
@@ -6,7 +6,7 @@ import type { Converted } from "./converter-messages.ts";
 const MAX_COPIED_BYTES = 128 * 2 ** 20;
 /** Limit on the total bytes of large request bodies buffered in memory. */
 const MAX_READ_BYTES = 256 * 2 ** 20;
-/** This many bodies always fit in a memory budget: even a huge body counts as only 1/MIN_BODIES of the budget. */
+/** This many bodies always fit in a memory limit: even a huge body counts as only 1/MIN_BODIES of the limit. */
 const MIN_BODIES = 4;
 /** Maximum entries in the ETag cache. Kept low because a key includes the Accept header, which can be 16 KiB. */
 const MAX_TAGS = 1024;
@@ -21,10 +21,10 @@ interface SharedBody {
 
 /** Limits the memory used by large request and response bodies. Otherwise each stalled client could hold a copy. */
 export class Bodies {
-  /** Budget for response bytes copied out of the stores. */
-  readonly copies = new Budget(MAX_COPIED_BYTES, MAX_COPIED_BYTES / MIN_BODIES);
-  /** Budget for buffered request bodies. */
-  readonly reads = new Budget(MAX_READ_BYTES, MAX_READ_BYTES / MIN_BODIES);
+  /** Limits the response bytes copied out of the stores. */
+  readonly copies = new WeightedSemaphore(MAX_COPIED_BYTES, MAX_COPIED_BYTES / MIN_BODIES);
+  /** Limits the buffered request bodies. */
+  readonly reads = new WeightedSemaphore(MAX_READ_BYTES, MAX_READ_BYTES / MIN_BODIES);
   /** The bodies of large responses in progress. */
   readonly shared = new Map<string, SharedBody>();
   /** The bodies that converters are building, by the same keys. */

@@ -1,6 +1,6 @@
 import { availableParallelism } from "node:os";
-import { Budget } from "../../base/async/budget.ts";
 import { whenAborted } from "../../base/async/race.ts";
+import { WeightedSemaphore } from "../../base/async/weighted-semaphore.ts";
 import { PACKAGE_ROOT } from "../../base/package-root.ts";
 import { cutPieces } from "../../formats/pieces.ts";
 import { launchOf } from "../../runtime/process/launch.ts";
@@ -29,9 +29,9 @@ const WRITE_BYTES = 2 ** 20;
  */
 export class Converters {
   /** Limits the jobs that are working. A job gives up its slot once it waits, so that it delays no other queue. */
-  readonly #slots = new Budget(MAX_CONVERTERS);
+  readonly #slots = new WeightedSemaphore(MAX_CONVERTERS);
   /** Limits the processes, waiting or not. The writes to each store have a queue, and all other jobs share one. */
-  readonly #queues = new Map<string | undefined, Budget>();
+  readonly #queues = new Map<string | undefined, WeightedSemaphore>();
   readonly #idle = new Map<Converter, Timeout>();
   readonly #closed = new AbortController();
   readonly #timeoutMs: number;
@@ -44,7 +44,7 @@ export class Converters {
   async run(job: Job, body: Uint8Array, signal: AbortSignal | undefined): Promise<Converted> {
     const cancelled = AbortSignal.any([this.#closed.signal, signal ?? this.#closed.signal]);
     const written = job.kind === "put" || job.kind === "removeEntries" ? job.store : undefined;
-    const leave = await this.#queues.getOrInsert(written, new Budget(MAX_CONVERTERS)).take(1, cancelled);
+    const leave = await this.#queues.getOrInsert(written, new WeightedSemaphore(MAX_CONVERTERS)).take(1, cancelled);
     return await this.#runInSlot(job, body, cancelled).finally(leave);
   }
 

@@ -1,4 +1,4 @@
-import { Budget } from "../../base/async/budget.ts";
+import { WeightedSemaphore } from "../../base/async/weighted-semaphore.ts";
 import type { Converted } from "../../copy/convert.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import { dispatcher } from "../../rpc/dispatch.ts";
@@ -20,7 +20,7 @@ export class Housekeeping {
   readonly #settings: ServeSettings;
   readonly #log: Log;
   readonly #pending = new Map<number, PromiseWithResolvers<Body | undefined>>();
-  readonly #listings = new Budget(MAX_LISTINGS);
+  readonly #listings = new WeightedSemaphore(MAX_LISTINGS);
   /** Names of the stores that were destroyed while being served. */
   readonly destroyed = new Set<string>();
   #worker: Worker | undefined;

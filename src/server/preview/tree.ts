@@ -27,10 +27,10 @@ type Entry = readonly [key: string, value: unknown];
 interface Container {
   type: string;
   count: number;
-  entries(budget: { bytes: number }): Generator<Entry>;
+  entries(remaining: { bytes: number }): Generator<Entry>;
 }
 
-/** Stands in for an entry of a collection that exceeds the budget. */
+/** Stands in for an entry of a collection that exceeds the limit. */
 class Skipped {
   constructor(readonly bytes: number) {}
 }
@@ -43,7 +43,7 @@ export function treeOf(value: unknown, maxNodes = MAX_NODES): PreviewNode {
   // Expand each object only once, which also handles cycles.
   const seen = new Set<unknown>();
   let left = maxNodes;
-  const budget = { bytes: MAX_DECODED_BYTES };
+  const remaining = { bytes: MAX_DECODED_BYTES };
   for (const { node, value } of queue) {
     const container = containerOf(value);
     if (container === undefined || container.count === 0) continue;
@@ -53,7 +53,7 @@ export function treeOf(value: unknown, maxNodes = MAX_NODES): PreviewNode {
     }
     seen.add(value);
     node.parts = [];
-    for (const [key, child] of container.entries(budget).take(Math.min(MAX_CHILDREN, left))) {
+    for (const [key, child] of container.entries(remaining).take(Math.min(MAX_CHILDREN, left))) {
       left--;
       const childNode = { key: truncate(key), ...nodeOf(child) };
       node.parts.push(childNode);
@@ -97,7 +97,7 @@ function containerOf(value: unknown): Container | undefined {
     return { type: `${classOf(value, "Set")}, ${value.size}`, count: value.size, entries: () => numbered(value) };
   if (isCollection(value)) {
     const { type, size } = describeCollection(value);
-    return { type: `${type}, ${size}`, count: size, entries: budget => decoded(value, budget) };
+    return { type: `${type}, ${size}`, count: size, entries: remaining => decoded(value, remaining) };
   }
   if (isTable(value)) {
     const { numRows } = value;
@@ -142,10 +142,10 @@ function* keyed(map: Map<unknown, unknown>): Generator<Entry> {
   for (const [key, value] of map) yield [textOf(key), value];
 }
 
-function* decoded(collection: Collection, budget: { bytes: number }): Generator<Entry> {
+function* decoded(collection: Collection, remaining: { bytes: number }): Generator<Entry> {
   for (const { key, bytes, read } of lazyEntries(collection)) {
-    const fits = bytes <= budget.bytes;
-    if (fits) budget.bytes -= bytes;
+    const fits = bytes <= remaining.bytes;
+    if (fits) remaining.bytes -= bytes;
     yield [textOf(key), fits ? read() : new Skipped(bytes)];
   }
 }

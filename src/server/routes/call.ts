@@ -1,4 +1,4 @@
-import type { Release } from "../../base/async/budget.ts";
+import type { Release } from "../../base/async/weighted-semaphore.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import type { ServerCall, ServerContext } from "../context.ts";
@@ -71,7 +71,7 @@ async function sendReportText(call: ServerCall, build: Build<Uint8Array>): Promi
     const bytes = body.length > SMALL_BODY_BYTES ? body.length : 0;
     release = copies.tryTake(bytes);
     if (release === undefined) {
-      // Drop the body while waiting for the memory budget, so that it can be garbage collected. It is rebuilt below.
+      // Drop the body while waiting for the memory limit, so that it can be garbage collected. It is rebuilt below.
       body = undefined;
       release = await copies.take(bytes, signal);
       body = await build(signal);

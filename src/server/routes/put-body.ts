@@ -1,4 +1,4 @@
-import type { Release } from "../../base/async/budget.ts";
+import type { Release } from "../../base/async/weighted-semaphore.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
 import { Encoder } from "../../codec/index.ts";
 import { StoredStream } from "../../formats/arrow.ts";
@@ -19,7 +19,7 @@ import type { ServerCall } from "../context.ts";
 import { checkArrayBytes, copyChunk, forEachChunk, lengthOf, readBody } from "../http/body.ts";
 import { badBody, HttpError } from "../http/http-error.ts";
 import { ARROW, ARROW_FILE, asBodyOf, formatOfType, NPY, OCTETS, typeOf } from "../http/response-formats.ts";
-import { BODY_BUDGET_TIMEOUT_MS } from "../timeouts.ts";
+import { BODY_MEMORY_TIMEOUT_MS } from "../timeouts.ts";
 import { disconnectSignal, requestSignal } from "./call.ts";
 import { SMALL_COLLECTION_BYTES } from "./change-entries.ts";
 import { convert, type JobCall, orConvert, storedValueOf } from "./jobs.ts";
@@ -69,7 +69,7 @@ async function putOctets(
 }
 
 /**
- * Buffers a body of up to `max-body` bytes and stores it. A large body counts against the memory budget meanwhile, and
+ * Buffers a body of up to `max-body` bytes and stores it. A large body counts against the memory limit meanwhile, and
  * is decoded by a converter, as is a small one that `isSlow`.
  * @throws HttpError
  */
@@ -88,9 +88,9 @@ async function putBuffered(call: ServerCall, job: JobCall, isSlow?: (body: Uint8
   }
 }
 
-/** Waits to reserve `bytes` of the budget for request bodies. @throws HttpError */
+/** Waits to reserve `bytes` of the memory for request bodies. @throws HttpError */
 function reserveBodyMemory(call: ServerCall, bytes: number): Promise<Release> {
-  const signal = AbortSignal.any([disconnectSignal(call), timeoutSignal(BODY_BUDGET_TIMEOUT_MS)]);
+  const signal = AbortSignal.any([disconnectSignal(call), timeoutSignal(BODY_MEMORY_TIMEOUT_MS)]);
   return call.context.bodies.reads.take(bytes, signal).catch(() => {
     throw new HttpError(503, "ERR_PLASMID_BUSY", "too many large uploads are in progress: retry later");
   });

@@ -110,7 +110,7 @@ export class ServedTasks {
     this.#taskNode = new TaskNode(node, log);
     const host = this.hosts.get(store);
     if (host === undefined) return;
-    node.fetcher.receiver.expectsSpace = () => host.scheduler.state.usedSlots > host.scheduler.state.heldSlots;
+    node.fetcher.receiver.expectsSpace = () => host.scheduler.state.usedSlots > host.scheduler.state.actorSlots;
     const deps = { node, store: this.nodeStore, host, code: this.#code!, log };
     this.#cluster = new ClusterTasks({ ...deps, scaleUpMs: this.#scaleUpMs }, this.#taskNode);
     host.join(this.#cluster);

@@ -241,7 +241,7 @@ export abstract class PoolClient implements TaskPool {
   }
 
   // Whether the host must wait for a call's arguments before it assigns a worker. Waiting in the worker is faster, but
-  // would hold resources or a process of its own, and would escape the byte budget.
+  // would hold resources or a process of its own, and would escape the limit on input bytes.
   #listsNeeds({ resources, timeoutMs, hasSignal, priority }: JobOptions): boolean {
     if (this.isNode || this.workers === 0 || this.sender.deferredTaskCount > 0) return true;
     if ((resources ?? timeoutMs ?? hasSignal ?? priority) !== undefined) return true;

@@ -224,7 +224,7 @@ class RunningChunks {
     }
   }
 
-  // Reads a result and disposes its ref. Once the budget for views is spent it copies, so that the store cannot fill.
+  // Reads a result and disposes its ref. Once the share for views is spent it copies, so that the store cannot fill.
   async #read(ref: ObjectRef): Promise<unknown> {
     using result = ref;
     const { store } = this.#pool;

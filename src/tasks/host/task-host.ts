@@ -280,8 +280,8 @@ export class TaskHost {
   }
 
   /**
-   * Counts the running subtasks of `parent`, or with 0 the client's own tasks, that may be waiting for held calls. While
-   * all slots are taken, a held call could only start if it needs none.
+   * Counts the running subtasks of `parent`, or with 0 the client's own tasks, that may be waiting for deferred calls. While
+   * all slots are taken, a deferred call could only start if it needs none.
    */
   countRunning(owner: number, parent: number): number {
     const { jobs, state, queue } = this.scheduler;

@@ -23,7 +23,7 @@ import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
 import type { TraceEvent } from "../protocol/trace.ts";
 import { RECONNECT_TIMEOUT_MS, SERVER_CONNECT_TIMEOUT_MS } from "../timeouts.ts";
 import { LinkedPool } from "./linked-pool.ts";
-import { HeldRequests, type Request, rejectRequest, storeOf, type TaskRequest } from "./request.ts";
+import { type Request, rejectRequest, storeOf, type TaskRequest, UnsentRequests } from "./request.ts";
 import { Resubmissions } from "./resubmissions.ts";
 import { awaitServerLink, reconnect, type ServerAddress, type ServerLink } from "./server-link.ts";
 
@@ -72,7 +72,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   readonly #leave: () => void;
   readonly #bar: ProgressBar | undefined;
   readonly #closing = new AbortController();
-  readonly #held: HeldRequests;
+  readonly #unsentRequests: UnsentRequests;
   readonly #resubmissions = new Resubmissions();
   readonly #actorCalls = new PendingResults();
   /** Undefined while the pool is disconnected or closed. */
@@ -89,7 +89,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     super(link.store, link.welcome, message => this.#connection?.write(jsonLineOf(message)));
     this.#settings = settings;
     this.queueLimit = settings.queue;
-    this.#held = new HeldRequests(settings.reconnectTimeoutMs, request => this.#onExpiry(request));
+    this.#unsentRequests = new UnsentRequests(settings.reconnectTimeoutMs, request => this.#onExpiry(request));
     if (settings.progress && isTerminal(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
     this.#flushBeforeBlocking();
     if (settings.keepAlive === false) this.shutdown.keepAliveWhileBusy(this.#closable);
@@ -210,7 +210,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     },
   };
 
-  // An actor may outlive this client, so it must get the calls that were held. A drain that is over cancels them instead.
+  // An actor may outlive this client, so it must get the calls that were deferred. A drain that is over cancels them instead.
   async #stopAfter(flushed: Promise<number>, hasDrained: boolean): Promise<void> {
     const left = hasDrained ? 0 : await flushed;
     if (left > 0) {
@@ -255,7 +255,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     // Closing must succeed even if the store's lock is stuck.
     const sent = attempt(() => this.#resubmissions.takeAll(this.store, false)) ?? [];
     // Other processes may be waiting for these results, for which no server is responsible.
-    for (const request of [...unanswered, ...sent, ...this.#held.takeAll()])
+    for (const request of [...unanswered, ...sent, ...this.#unsentRequests.takeAll()])
       rejectRequest(request, "cancelled", what => `the pool of ${what} was closed`);
     this.wake(Infinity);
   }
@@ -289,7 +289,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     // A stopping server still runs its actors, but would cancel new tasks.
     const isTooLate = this.#isServerStopping && request.call !== undefined;
     if (this.#connection === undefined || isTooLate) {
-      this.#held.add(request);
+      this.#unsentRequests.add(request);
     } else if (storeOf(request) !== this.store) {
       this.#fail(request, "node", what => `the server's store was recreated, so the arguments of ${what} are gone`);
     } else {
@@ -311,8 +311,8 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     if (this.#closing.signal.aborted) return;
     super.cancel(result);
     this.#resubmissions.cancel(result);
-    const held = this.#held.take(result);
-    if (held !== undefined) this.#fail(held, "cancelled", what => `${what} was cancelled`);
+    const queued = this.#unsentRequests.take(result);
+    if (queued !== undefined) this.#fail(queued, "cancelled", what => `${what} was cancelled`);
   }
 
   // Actors exit with their server, so there is nothing to do after a disconnect.
@@ -339,7 +339,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
       const unsent = new Set(
         this.lastRequests(this.#connection?.bufferedBytes ?? 0).flatMap(({ results }) => results.map(idText)),
       );
-      if (!missing.some(ref => unsent.has(idText(ref)) || this.#held.has(ref))) return;
+      if (!missing.some(ref => unsent.has(idText(ref)) || this.#unsentRequests.has(ref))) return;
       const what = "getSync would deadlock: the call cannot be sent to the server while this thread is blocked";
       throw new InvalidArgumentError(what, { store: this.store.name }, "write await pool.get(ref)");
     });
@@ -375,10 +375,10 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
 
   #reconnect(store: Store, hasCrashed: boolean): void {
     if (this.#closing.signal.aborted) return;
-    const held = [...this.#resubmissions.takeAll(store, hasCrashed), ...this.#held.takeAll()];
-    for (const request of held) this.#held.add(request);
+    const queued = [...this.#resubmissions.takeAll(store, hasCrashed), ...this.#unsentRequests.takeAll()];
+    for (const request of queued) this.#unsentRequests.add(request);
     // This can be negative, because a stopping server reports the tasks that it leaves to the client as failed.
-    const lost = this.unfinishedCount - held.filter(({ call }) => call !== undefined).length;
+    const lost = this.unfinishedCount - queued.filter(({ call }) => call !== undefined).length;
     this.#runningCount = 0;
     this.allow(0);
     this.#countFinished(lost, lost);
@@ -401,7 +401,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
       process.emitWarning(text, "PlasmidWarning");
     }
     this.#attach(link);
-    for (const request of this.#held.takeAll()) this.request(request);
+    for (const request of this.#unsentRequests.takeAll()) this.request(request);
   }
 
   #onExpiry(request: Request): void {

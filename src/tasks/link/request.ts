@@ -4,7 +4,7 @@ import { storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { Failure, type FailureData, rejectResults } from "../protocol/failure.ts";
 import type { FromClient, SubmitMessage } from "../protocol/messages.ts";
-import { HELD_REQUEST_POLL_MS } from "../timeouts.ts";
+import { UNSENT_REQUEST_POLL_MS } from "../timeouts.ts";
 
 interface RequestRefs {
   /** The pending objects into which the host or a worker writes the outcome. */
@@ -41,7 +41,7 @@ export function rejectRequest(request: Request, kind: FailureData["kind"], descr
 }
 
 /** Requests that wait for a server to come back, in order. They keep the process alive until they expire. */
-export class HeldRequests {
+export class UnsentRequests {
   readonly #timeoutMs: number;
   readonly #onExpiry: (request: Request) => void;
   readonly #deadlines = new Map<Request, number>();
@@ -56,7 +56,7 @@ export class HeldRequests {
   add(request: Request): void {
     this.#deadlines.set(request, now() + this.#timeoutMs);
     for (const result of request.results) this.#byResult.set(idText(result), request);
-    this.#timer ??= startInterval(() => this.#expire(), HELD_REQUEST_POLL_MS);
+    this.#timer ??= startInterval(() => this.#expire(), UNSENT_REQUEST_POLL_MS);
   }
 
   has(result: ObjectRef): boolean {

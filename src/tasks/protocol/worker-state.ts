@@ -17,7 +17,7 @@ const Stage = {
   /** The worker is waiting for the job's module or arguments. */
   TAKEN: 2,
   /** The job could start, but another task is blocking it. The host can take it back. */
-  HELD: 0,
+  PAUSED: 0,
   /** The function has started or is about to, so it must not run again. */
   STARTED: 3,
 } as const;
@@ -31,7 +31,7 @@ const slotOf = (ticket: number) => ticket % SLOTS;
 const wordOf = (ticket: number, stage: Stage) => (Math.floor(ticket / SLOTS) << 2) | stage;
 
 /** The word of a job that must not start, until the host frees its slot. */
-const revokedWordOf = (ticket: number) => ~wordOf(ticket, Stage.HELD);
+const revokedWordOf = (ticket: number) => ~wordOf(ticket, Stage.PAUSED);
 
 /**
  * Tracks whether each of a worker's jobs has started, in memory shared with the host. A started task must not run again
@@ -78,14 +78,14 @@ export class WorkerState {
     this.#free.push(slotOf(ticket));
   }
 
-  /** Takes back a job that is queued or held. Returns false if the worker is preparing it, or has started it. */
+  /** Takes back a job that is queued or paused. Returns false if the worker is preparing it, or has started it. */
   takeBack(ticket: number): boolean {
-    return ticket > 0 && (this.#revoke(ticket, Stage.QUEUED) || this.#revoke(ticket, Stage.HELD));
+    return ticket > 0 && (this.#revoke(ticket, Stage.QUEUED) || this.#revoke(ticket, Stage.PAUSED));
   }
 
   /** Prevents a dequeued job's function from starting, and returns false if it already has. */
   forbid(ticket: number): boolean {
-    return ticket > 0 && (this.#revoke(ticket, Stage.TAKEN) || this.#revoke(ticket, Stage.HELD));
+    return ticket > 0 && (this.#revoke(ticket, Stage.TAKEN) || this.#revoke(ticket, Stage.PAUSED));
   }
 
   hasStarted(ticket: number): boolean {
@@ -128,7 +128,7 @@ export class WorkerStateView {
   /** Whether the host has freed the job's slot. It then expects no report, and may send the job again. */
   isRemoved(ticket: number): boolean {
     const word = Atomics.load(this.#words, slotOf(ticket));
-    return ticket > 0 && word !== revokedWordOf(ticket) && (word & ~3) !== wordOf(ticket, Stage.HELD);
+    return ticket > 0 && word !== revokedWordOf(ticket) && (word & ~3) !== wordOf(ticket, Stage.PAUSED);
   }
 
   /** Marks a job as dequeued. Returns false if the host has taken it back. */
@@ -137,14 +137,14 @@ export class WorkerStateView {
   }
 
   /** Offers a dequeued job to the host again. Returns false once the host has taken it back. */
-  hold(ticket: number): boolean {
-    return this.#advance(ticket, Stage.TAKEN, Stage.HELD) || this.#isAt(ticket, Stage.HELD);
+  pause(ticket: number): boolean {
+    return this.#advance(ticket, Stage.TAKEN, Stage.PAUSED) || this.#isAt(ticket, Stage.PAUSED);
   }
 
   /** Marks a job's function as started, unless it already is. Returns false if the host has forbidden that. */
   begin(ticket: number): boolean {
     if (this.#advance(ticket, Stage.TAKEN, Stage.STARTED)) return true;
-    return this.#advance(ticket, Stage.HELD, Stage.STARTED) || this.#isAt(ticket, Stage.STARTED);
+    return this.#advance(ticket, Stage.PAUSED, Stage.STARTED) || this.#isAt(ticket, Stage.STARTED);
   }
 
   #isAt(ticket: number, stage: Stage): boolean {

@@ -48,7 +48,7 @@ export interface ClusterQueue {
   /** See the effect "retry". */
   retry(job: Job): void;
   /** Stops offering a job that no node has been granted, until `resume`. */
-  hold(job: Job): void;
+  postpone(job: Job): void;
   resume(job: Job): void;
   /** Called when slots may have become free, or jobs have been queued. */
   onDispatch(): void;

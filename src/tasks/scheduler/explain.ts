@@ -65,7 +65,7 @@ export function shortageError(
 
 /** Describes what an unassigned job is waiting for. Returns undefined if the job is in the cluster's queue. */
 export function awaitedBy({ resources }: State, job: Job): string | undefined {
-  if (job.isHeld || job.state === "throttled") return "store space";
+  if (job.isPostponed || job.state === "throttled") return "store space";
   if (job.state === "waiting") return "its arguments";
   if (job.state === "fetching") return "its arguments from another node";
   if (job.state === "delayed") return "its retry delay";

@@ -1,6 +1,6 @@
 /**
  * Orders a graph of tasks so that few of its results exist at once, and admits its tasks in that order. Like Dask's, the
- * order is depth-first, and tasks that only produce are held back while earlier results await their consumers.
+ * order is depth-first, and tasks that only produce are postponed while earlier results await their consumers.
  */
 
 /** An input with more consumers than this is shared data, which none of them is likely to free. */
@@ -13,7 +13,7 @@ export class Step {
   readonly consumers = new Set<Step>();
   /** The inputs whose refs are inside an argument. The task may want to run before those have ended. */
   nested: Set<Step> | undefined;
-  state: "held" | "released" | "started" | "ended" = "held";
+  state: "postponed" | "released" | "started" | "ended" = "postponed";
   /** Whether running the step frees more space than its results take, as of the last `sort`. */
   isReducing = false;
   /** One of its inputs has failed. It will probably fail too, and its caller should learn that soon. */
@@ -24,7 +24,7 @@ export class Step {
   bytes = 0;
   /** Its position among the calls of its plan. */
   sequence = 0;
-  /** The bytes charged to the budget for this step, or undefined if it has not been admitted. */
+  /** The bytes charged to the share for this step, or undefined if it has not been admitted. */
   charge: number | undefined;
 
   constructor(
@@ -49,8 +49,8 @@ export class Step {
 
 export interface Limits {
   /** The bytes that the results of admitted steps may take until they are consumed. */
-  readonly budget: number;
-  /** Whatever the budget, this many steps are admitted beyond the first consumer, so that all workers have work. */
+  readonly share: number;
+  /** Whatever the share, this many steps are admitted beyond the first consumer, so that all workers have work. */
   readonly window: number;
 }
 
@@ -62,7 +62,7 @@ export class Plan {
   isStale = true;
   chargedBytes = 0;
   readonly #sizeOf: (task: string) => number;
-  /** The steps that have inputs or consumers. Others are independent, and are never held for the budget. */
+  /** The steps that have inputs or consumers. Others are independent, and are never postponed for the share. */
   #order: Step[] = [];
   /** Indexes into `#order`: the next step to admit, and the first unfinished consumer. */
   #cursor = 0;
@@ -118,7 +118,7 @@ export class Plan {
     this.#head = 0;
     this.#due.clear();
     for (const step of this.steps) {
-      if (step.state === "released") step.state = "held";
+      if (step.state === "released") step.state = "postponed";
       this.#charge(step, step.state === "started" && step.isLinked ? this.#sizeOf(step.task) : undefined);
       for (const input of step.inputs) if (input.state === "ended") this.#charge(input, input.bytes);
       if (isFree(step)) this.#due.add(step);
@@ -126,7 +126,7 @@ export class Plan {
   }
 
   /** Returns the steps that may run now, in order. */
-  release({ budget, window }: Limits): Step[] {
+  release({ share, window }: Limits): Step[] {
     const order = this.#order;
     // All steps before the first consumer must run before any result is freed, so holding them would gain nothing.
     while (order[this.#head]?.inputs.length === 0) this.#head++;
@@ -134,14 +134,14 @@ export class Plan {
       const step = order[this.#cursor]!;
       if (step.charge !== undefined) continue;
       const bytes = this.#sizeOf(step.task);
-      if (this.#cursor > this.#head + window && this.chargedBytes + bytes > budget) break;
+      if (this.#cursor > this.#head + window && this.chargedBytes + bytes > share) break;
       this.#charge(step, bytes);
       this.#due.add(step);
     }
     const released: Step[] = [];
     for (const step of this.#due) {
       this.#due.delete(step);
-      if (step.state !== "held" || !isRunnable(step)) continue;
+      if (step.state !== "postponed" || !isRunnable(step)) continue;
       step.state = "released";
       released.push(step);
       for (const consumer of step.consumers)
@@ -228,7 +228,7 @@ interface Mark {
   missing: number;
 }
 
-// Whether a step bypasses the budget: it needs no extra budget, or has a higher priority than one of its consumers.
+// Whether a step bypasses the share: it needs no extra bytes, or has a higher priority than one of its consumers.
 function isFree(step: Step): boolean {
   if (!step.isLinked || step.isReducing || step.isDoomed) return true;
   return step.consumers.values().some(({ priority }) => priority < step.priority);
@@ -237,5 +237,5 @@ function isFree(step: Step): boolean {
 function isRunnable({ inputs, nested, isDoomed }: Step): boolean {
   if (isDoomed) return true;
   // Search from the end: inputs tend to finish in order, so an unfinished one is found sooner.
-  return !inputs.findLast(input => input.state === "held" || (input.state !== "ended" && !nested?.has(input)));
+  return !inputs.findLast(input => input.state === "postponed" || (input.state !== "ended" && !nested?.has(input)));
 }

@@ -150,7 +150,7 @@ export class Planner {
     group.widenings = 0;
   }
 
-  /** Holds and resumes jobs. Call it before they are assigned. */
+  /** Postpones and resumes jobs. Call it before they are assigned. */
   update(): void {
     for (const group of this.#groups.values()) {
       const fresh = group.incoming
@@ -208,7 +208,7 @@ export class Planner {
     const step = new Step(task, job.priority);
     step.hasLargeArguments = bytesHere(this.#store, args) >= Math.max(MIN_REPORTED_BYTES, this.#latestBytes / 2);
     // Resuming it puts it ahead of the jobs that only produce.
-    if (step.hasLargeArguments && !group.isPaused) this.#hold(job);
+    if (step.hasLargeArguments && !group.isPaused) this.#postpone(job);
     const refs = this.#stored.refsIn(args) ?? needs ?? [];
     const areDirect = consumes === true && !each && refs.length <= directRefs;
     const direct = new Set(needs?.map(({ slot }) => slot));
@@ -241,7 +241,7 @@ export class Planner {
     group.quietPolls = 0;
   }
 
-  // The planner cannot hold an actor call. It only waits for the end of one whose inputs are ready.
+  // The planner cannot postpone an actor call. It only waits for the end of one whose inputs are ready.
   async #awaitActorCall(group: Group, step: Step): Promise<void> {
     const { queue, result } = group.actorCalls.get(step)!;
     group.actorCalls.delete(step);
@@ -260,11 +260,11 @@ export class Planner {
     const sorts = isDue && plan.isStale;
     if (sorts) this.#sort(group);
     const workers = this.#host.state.config.slots + (this.#host.queue?.otherWorkers ?? 0);
-    const budget = (STORE_SHARE * this.#stored.room) / this.#groups.size;
-    const released = group.isPaused ? [] : plan.release({ budget, window: workers * 2 ** (1 + group.widenings) });
+    const share = (STORE_SHARE * this.#stored.room) / this.#groups.size;
+    const released = group.isPaused ? [] : plan.release({ share, window: workers * 2 ** (1 + group.widenings) });
     for (const step of sorts ? plan.steps : fresh) {
       const isExempt = !step.isLinked && (step.priority > group.latest.priority || !this.#isLarge(step.task));
-      if (step.state === "held" && !isExempt && jobs.has(step)) this.#hold(jobs.get(step)!);
+      if (step.state === "postponed" && !isExempt && jobs.has(step)) this.#postpone(jobs.get(step)!);
     }
     for (const step of released)
       if (jobs.has(step)) this.#resume(jobs.get(step)!, plan.isPreferred(step));
@@ -278,18 +278,18 @@ export class Planner {
     for (const worker of state.workers.values())
       if (worker.hasQueue && worker.jobs.values().some(job => jobs.has(this.#steps.get(job)!)))
         emit({ type: "unqueue", worker });
-    for (const [step, job] of jobs) step.state = isQueued(job) ? "held" : "started";
+    for (const [step, job] of jobs) step.state = isQueued(job) ? "postponed" : "started";
     plan.sort();
   }
 
-  #hold(job: Job): void {
-    if (job.isHeld || !isQueued(job)) return;
-    this.#host.emit({ type: "hold", job });
-    if (job.state === "away") this.#host.queue!.hold(job);
+  #postpone(job: Job): void {
+    if (job.isPostponed || !isQueued(job)) return;
+    this.#host.emit({ type: "postpone", job });
+    if (job.state === "away") this.#host.queue!.postpone(job);
   }
 
   #resume(job: Job, isPreferred: boolean): void {
-    if (!job.isHeld) return;
+    if (!job.isPostponed) return;
     this.#host.emit({ type: "resume", job, isPreferred });
     if (job.state === "away") this.#host.queue!.resume(job);
   }
@@ -300,7 +300,7 @@ export class Planner {
     const { plan, quietPolls, pausedAt = now() } = group;
     const stored = this.#stored;
     const mayPause = quietPolls * PLAN_POLL_MS < timeouts.quietCallerMs && now() - pausedAt < MAX_PAUSE_MS;
-    // The results without a known consumer use up the budget, and those to come will not fit.
+    // The results without a known consumer use up the share, and those to come will not fit.
     const isNeeded = () =>
       group.isPaused
         ? stored.wouldExceed(plan.finalBytes, STORE_SHARE)
@@ -330,11 +330,11 @@ export class Planner {
     this.#host.dispatch();
   }
 
-  // Doubles the window of a stalled plan. Admitted jobs may depend on held ones in ways that their arguments don't
-  // show, such as through a channel. Or the results cannot fit at all, and the held jobs should not fail one by one.
+  // Doubles the window of a stalled plan. Admitted jobs may depend on postponed ones in ways that their arguments don't
+  // show, such as through a channel. Or the results cannot fit at all, and the postponed jobs should not fail one by one.
   #widen(group: Group): void {
     const { usedSlots, workers } = this.#host.state;
-    const admitted = [...group.jobs.values().filter(job => !job.isHeld)];
+    const admitted = [...group.jobs.values().filter(job => !job.isPostponed)];
     const isBusy =
       usedSlots > 0 || admitted.some(job => job.node !== undefined || (job.cpus === 0 && job.worker !== 0));
     const hasQueue = admitted.some(job => job.state !== "waiting" && isQueued(job));
@@ -368,7 +368,7 @@ export class Planner {
   };
 }
 
-// A task's subtasks get their own group, because the task may wait for them while holding its own group's budget.
+// A task's subtasks get their own group, because the task may wait for them while holding its own group's share.
 function keyOf({ owner, parent }: Pick<Job, "owner" | "parent">): number {
   return parent ?? -1 - owner;
 }

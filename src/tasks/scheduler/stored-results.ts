@@ -91,7 +91,7 @@ export class StoredResults {
     return this.#tryTo(store => inspectorOf(store).referencesOf(args));
   }
 
-  /** How many more calls with arguments of this size fit in the budget. */
+  /** How many more calls with arguments of this size fit in the share. */
   roomForCalls(args: ObjectRef): number {
     const { maxObjects = 0, objects = 0 } = this.#stats ?? {};
     const callBytes = Math.max(CALL_BYTES, bytesHere(this.#store, args));

@@ -29,7 +29,7 @@ export function dispatch(state: State, isUrgent = false): void {
     admitJob(state, state.firstThrottled);
     wanted = assign(state, isUrgent);
   }
-  // Dispatch again if an actor was placed: its inputs have left the byte budget, and it may now hold slots or resources
+  // Dispatch again if an actor was placed: its inputs have left the limit on input bytes, and it may now hold slots or resources
   // that the first throttled job needs.
   if (state.throttled.size > 0 && state.effects.some((effect, at) => at >= start && effect.type === "host"))
     dispatch(state, isUrgent);
@@ -60,7 +60,7 @@ function admitJob(state: State, job: Job): void {
 
 // Whether any admitted job can finish by itself. If none can, they may all be waiting for a throttled one.
 function canReleaseBytes(state: State): boolean {
-  const isBusy = state.usedSlots > state.heldSlots;
+  const isBusy = state.usedSlots > state.actorSlots;
   return state.bytes.holders.values().some(job => {
     if (job.state === "ready") return isBusy;
     if (job.state === "fetching") return true;
@@ -93,7 +93,7 @@ class Round {
     const usesRetiring = isAtProcessLimit(state);
     let occupied = 0;
     let light = state.light.size;
-    this.#freeSlots = slots - state.heldSlots;
+    this.#freeSlots = slots - state.actorSlots;
     for (const worker of state.workers.values()) {
       this.#freeSlots -= worker.slots;
       if (worker.hasIdleJobs) occupied++;
@@ -235,7 +235,7 @@ class Round {
   #assignSpecial(queue: ClientQueue): boolean {
     for (let job = queue.first; job !== undefined && this.#state.resources.fits(job); job = queue.first) {
       // Don't reserve slots for a job that can only start once an actor stops, because that may never happen.
-      if (job.cpus > this.#freeSlots) return job.cpus > this.#state.config.slots - this.#state.heldSlots;
+      if (job.cpus > this.#freeSlots) return job.cpus > this.#state.config.slots - this.#state.actorSlots;
       this.#freeSlots -= job.cpus;
       if (this.#hosts(job)) continue;
       const worker = this.#workers.find(worker => isIdle(worker) && this.#accepts(worker, job));

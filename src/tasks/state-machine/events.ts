@@ -50,14 +50,14 @@ export type Event =
   | { type: "dispatch"; isUrgent?: boolean }
   /** The actor of a "hosting" job has stopped. */
   | { type: "vacate"; job: Job }
-  // From the store. `byteLimit` is the current budget for the inputs of all admitted jobs.
+  // From the store. `byteLimit` is the current limit for the inputs of all admitted jobs.
   | { type: "resolved"; job: Job; inputs: readonly Input[]; byteLimit: number }
   | { type: "fetched"; job: Job }
   /** An input must be recomputed first, so the job gives up its bytes. */
   | { type: "inputLost"; job: Job }
   // From the planner, which orders graphs of tasks whose results may not fit in the store.
   /** Keeps a job from starting until "resume", unless it is being fetched for, is on a worker, or awaits a retry. */
-  | { type: "hold"; job: Job }
+  | { type: "postpone"; job: Job }
   | { type: "resume"; job: Job; isPreferred: boolean }
   /** Requeues the jobs that a worker has not dequeued. A worker asks for this too, after it has stored large results. */
   | { type: "unqueue"; worker: Worker }

@@ -6,8 +6,8 @@ import type { TaskCall } from "../protocol/task-call.ts";
  * The states of a job, each with the states that may follow it.
  *
  * - `new`: not submitted yet, or in a `Pack`.
- * - `waiting`: some arguments are pending results or have been lost, or the job is held.
- * - `throttled`: its arguments don't fit the byte budget yet.
+ * - `waiting`: some arguments are pending results or have been lost, or the job is postponed.
+ * - `throttled`: its arguments don't fit the limit on input bytes yet.
  * - `fetching`: its arguments are arriving from other nodes.
  * - `ready`: queued for a worker.
  * - `delayed`: waits for its next attempt.
@@ -111,7 +111,7 @@ class TaskJob {
   /** The current attempt does not share its process with jobs that must survive if it is killed. */
   isIsolated = false;
   /** The job stays `waiting`, or out of the cluster's queue, until the event "resume". */
-  isHeld = false;
+  isPostponed = false;
   /** The job is queued ahead of its client's other jobs with the same priority and requirements. */
   isPreferred = false;
   /** Whether this attempt may start on a worker that has waiting tasks. If not, it is recalled from such a worker. */

@@ -40,7 +40,7 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
   resolved: onResolved,
   fetched: (state, { job }) => job.state === "fetching" && state.transition(job, "ready"),
   inputLost: onInputLost,
-  hold: onHold,
+  postpone: onPostpone,
   resume: onResume,
   unqueue: (state, { worker }) => recallQueued(state, worker),
   timer: onTimer,
@@ -83,22 +83,22 @@ function onSubmit(state: State, { job, isAway, mayPack }: EventOf<"submit">): vo
 
 // Queues a job for a worker, or first waits for the arguments that it lists as `needs`.
 function enqueue(state: State, job: Job, isFirst: boolean): void {
-  if (job.call.needs === undefined && !job.isHeld) {
+  if (job.call.needs === undefined && !job.isPostponed) {
     state.transition(job, "ready", isFirst);
   } else {
     state.transition(job, "waiting");
-    if (!job.isHeld) state.effects.push({ type: "resolve", job });
+    if (!job.isPostponed) state.effects.push({ type: "resolve", job });
   }
 }
 
-function onHold(state: State, { job }: EventOf<"hold">): void {
+function onPostpone(state: State, { job }: EventOf<"postpone">): void {
   if (job.state === "ready" || job.state === "throttled") state.transition(job, "waiting");
-  job.isHeld = job.state === "waiting" || job.state === "away";
+  job.isPostponed = job.state === "waiting" || job.state === "away";
 }
 
 function onResume(state: State, { job, isPreferred }: EventOf<"resume">): void {
-  if (!job.isHeld) return;
-  job.isHeld = false;
+  if (!job.isPostponed) return;
+  job.isPostponed = false;
   job.isPreferred = isPreferred;
   if (job.state !== "waiting") return;
   if (job.call.needs === undefined) state.transition(job, "ready");
@@ -106,7 +106,7 @@ function onResume(state: State, { job, isPreferred }: EventOf<"resume">): void {
 }
 
 function onResolved(state: State, { job, inputs, byteLimit }: EventOf<"resolved">): void {
-  if (job.state !== "waiting" || job.isHeld) return;
+  if (job.state !== "waiting" || job.isPostponed) return;
   job.inputs = inputs;
   if (inputs.length > 0) state.bytes.limit = byteLimit;
   state.transition(job, inputs.length > 0 ? "throttled" : "ready", job.retries > 0);
@@ -175,7 +175,7 @@ function onFinished(state: State, { worker, job, outcome }: EventOf<"finished">)
 }
 
 function delay(state: State, job: Job): void {
-  job.isHeld = false;
+  job.isPostponed = false;
   state.transition(job, "delayed");
   state.setTimer(job, retryDelay(job.call.options, job.retries++, state.config.random()));
   if (job.call.isGuest && state.config.isNode) state.effects.push({ type: "retry", job });

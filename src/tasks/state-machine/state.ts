@@ -1,5 +1,4 @@
 import { getOrInsert } from "../../runtime/values/maps.ts";
-import { type ActorShare, type Amounts, ByteBudget, blockersOf, type Needs, Resources } from "./budgets.ts";
 import type { Cause, Effect } from "./events.ts";
 import {
   holdsBytes,
@@ -15,6 +14,7 @@ import {
   TRANSITIONS,
 } from "./job.ts";
 import { JobQueue } from "./job-queue.ts";
+import { type ActorShare, type Amounts, blockersOf, InputBytes, type Needs, Resources } from "./resources.ts";
 import type { Worker } from "./worker.ts";
 
 export interface Config {
@@ -42,7 +42,7 @@ export interface Config {
   readonly random: () => number;
 }
 
-/** Everything that the scheduler knows. The queues, budgets and counters all follow from the states of the jobs. */
+/** Everything that the scheduler knows. The queues, resources and counters all follow from the states of the jobs. */
 export class State {
   readonly config: Config;
   /** The unfinished jobs by number, except those that are packed. */
@@ -58,12 +58,12 @@ export class State {
   readonly light = new JobQueue(() => false);
   readonly throttled = new JobQueue(() => true);
   readonly resources: Resources;
-  readonly bytes = new ByteBudget();
+  readonly bytes = new InputBytes();
   /** The number of unfinished top-level jobs, including packed ones. */
   topLevelCount = 0;
   /** The unfinished jobs that place an actor, and the slots of those that are "hosting". */
   readonly actorJobs = new Set<Job>();
-  heldSlots = 0;
+  actorSlots = 0;
   actorShares: readonly ActorShare[] = [];
   /** The number of delayed jobs that will need a slot. */
   delayedCount = 0;
@@ -98,7 +98,7 @@ export class State {
 
   /** The number of slots in use. It exceeds `Config.slots` for a while when blocked tasks resume. */
   get usedSlots(): number {
-    let slots = this.heldSlots;
+    let slots = this.actorSlots;
     for (const worker of this.workers.values()) slots += worker.slots;
     return slots;
   }
@@ -235,7 +235,7 @@ export class State {
     const sign = Number(to === "hosting") - Number(from === "hosting");
     if (sign === 0) return;
     this.resources.charge(job, sign);
-    this.heldSlots += sign * job.cpus;
+    this.actorSlots += sign * job.cpus;
     this.actorShares = sharesOf(this.actorJobs);
   }
 

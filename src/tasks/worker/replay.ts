@@ -14,7 +14,7 @@ import { taskContext } from "../client/context.ts";
 import { BUNDLE_SETTLE_MS } from "../timeouts.ts";
 
 /** How much of the suppressed stderr is printed if the worker exits during the replay. */
-const MAX_HELD_LENGTH = 10_000;
+const MAX_BUFFERED_LENGTH = 10_000;
 
 /** The file that this worker was started for. Undefined unless that is a bundle. */
 let entry: { readonly file: string; readonly settled: Promise<void> } | undefined;
@@ -23,7 +23,7 @@ const evaluations = new Map<string, Promise<unknown>>();
 let runningCount = 0;
 /** Resolves when the application's code next reaches a pool. */
 let stopped = Promise.withResolvers<void>();
-let heldErrors = "";
+let bufferedErrors = "";
 
 // Calls are marked rather than the application's code, which would lose its mark at an import or a top-level await.
 const inActor = new AsyncLocalStorage<true>();
@@ -42,23 +42,23 @@ export async function replayEntry(file: string): Promise<void> {
   // Without a top-level await, the entry point can end before its `main()` has imported all tasks.
   entry = { file, settled: race(stopped.promise, { timeoutMs: BUNDLE_SETTLE_MS }) };
   beforeListening(refuseServer);
-  process.on("exit", printHeldErrors);
+  process.on("exit", printBufferedErrors);
   try {
     await evaluate(file);
   } catch (error) {
-    heldErrors += `${inspect(error)}\n`;
+    bufferedErrors += `${inspect(error)}\n`;
     process.exit(1);
   }
-  process.off("exit", printHeldErrors);
+  process.off("exit", printBufferedErrors);
 }
 
-function printHeldErrors(): void {
-  writeOutput(STDERR, heldErrors);
+function printBufferedErrors(): void {
+  writeOutput(STDERR, bufferedErrors);
 }
 
 /** If the host stops this worker during the replay, nothing went wrong. */
-export function discardHeldErrors(): void {
-  process.off("exit", printHeldErrors);
+export function discardBufferedErrors(): void {
+  process.off("exit", printBufferedErrors);
 }
 
 /** Imports a file of the bundle, but does not wait for code that stops at its pool. Undefined in other workers. */
@@ -85,7 +85,7 @@ export function stopReplay(): Promise<never> | undefined {
 /** Suppresses output that the application has already printed itself. Returns false for all other output. */
 export function suppressReplayed(fd: number, output: string | Buffer): boolean {
   if (runningCount === 0 || !isReplayed()) return false;
-  if (fd === STDERR) heldErrors = `${heldErrors}${output}`.slice(-MAX_HELD_LENGTH);
+  if (fd === STDERR) bufferedErrors = `${bufferedErrors}${output}`.slice(-MAX_BUFFERED_LENGTH);
   return true;
 }
 

@@ -39,7 +39,7 @@ export interface RunnableCall extends Pick<UsedArguments, "makeRoom"> {
   /** Whether the task is retried if this process dies. */
   readonly retriesOnCrash?: boolean;
   /** Called once the arguments are ready. If it returns a promise, it is called again once that has resolved. */
-  readonly hold?: (() => Promise<void> | undefined) | undefined;
+  readonly pause?: (() => Promise<void> | undefined) | undefined;
   /** Called once the arguments are ready, just before the function. Returns false if the call was cancelled. */
   readonly mayStart?: () => boolean;
   /** Returns false if the call was recalled before it started. Its arguments may be gone, and it may run elsewhere. */
@@ -109,7 +109,7 @@ async function callFunction(
   cancellation: Cancellation,
   onSent: (sent: TaskFunction) => void,
 ): Promise<Delivery | undefined> {
-  const { task, job, each, args, results, hold, mayStart, onStored, onFailure, retriesOnCrash = false } = runnable;
+  const { task, job, each, args, results, pause, mayStart, onStored, onFailure, retriesOnCrash = false } = runnable;
   const { mayRetry, isOnNode, makeRoom } = runnable;
   const stored = (await (runnable.copiedArgs ?? store.get(args))) as ArgumentList;
   const list = stored.slice(defined === undefined ? 1 : 0);
@@ -122,9 +122,9 @@ async function callFunction(
   for (;;) {
     const turn = ownTurn();
     if (turn !== undefined) await turn;
-    const held = hold?.();
-    if (held === undefined) break;
-    await held;
+    const paused = pause?.();
+    if (paused === undefined) break;
+    await paused;
   }
   if (cancellation.isAborted || mayStart?.() === false) return undefined;
   const isList = results.length > 1 || (!each && options.returns === 1);

@@ -34,7 +34,7 @@ import { WorkerStateView } from "../protocol/worker-state.ts";
 import { BLOCKED_REPORT_DELAY_MS, WORKER_LOCK_TIMEOUT_MS } from "../timeouts.ts";
 import { ActorRunner } from "./actor-runner.ts";
 import { forwardLines, type LineListener, prefixConsole, writeSynchronously } from "./console.ts";
-import { discardHeldErrors } from "./replay.ts";
+import { discardBufferedErrors } from "./replay.ts";
 import { Runner } from "./runner.ts";
 
 /** The inherited descriptor of the `WorkerState` file. Actor processes have none. */
@@ -95,7 +95,7 @@ export function runWorker(replay?: () => Promise<void>): void {
 function stop(): void {
   if (isStopping) return;
   isStopping = true;
-  discardHeldErrors();
+  discardBufferedErrors();
   // The code 1 makes the host kill the subprocesses of unfinished tasks.
   const code = runner?.hasRunningTasks ? 1 : 0;
   abortedCalls.areAbandoned = true;

@@ -85,8 +85,8 @@ export class Runner {
   readonly #importing: number[] = [];
   /** The jobs with a slot whose functions have been called, and whose results are not stored yet. */
   readonly #begun = new Set<number>();
-  /** The number of tasks that are ready, but held back because they must not run alongside the jobs in `#begun`. */
-  #held = 0;
+  /** The number of tasks that are ready, but paused because they must not run alongside the jobs in `#begun`. */
+  #paused = 0;
   /** Argument waits beyond each task's first. They are subtracted so that a task counts as blocked only once. */
   #surplusWaits = 0;
   /** The number of running tasks with `cpus: 0`. */
@@ -176,7 +176,7 @@ export class Runner {
         isAwaited: (flags & RunFlag.AWAITED) !== 0,
         consumes: (flags & RunFlag.CONSUMES) !== 0,
         ticket,
-        hold: () => (this.#mustKeepApart(call) && this.#state.hold(ticket) ? this.#hold() : undefined),
+        pause: () => (this.#mustKeepApart(call) && this.#state.pause(ticket) ? this.#pause() : undefined),
         mayStart: begin,
         mayFail: begin,
         onStored: outcome => (call.isAwaited ? this.#report(job, outcome) : this.#begun.delete(job)),
@@ -236,11 +236,11 @@ export class Runner {
   }
 
   // Gives the host time to recall a task. The task is not counted as blocked meanwhile, so the host sees it as queued.
-  async #hold(): Promise<void> {
-    this.#held++;
+  async #pause(): Promise<void> {
+    this.#paused++;
     this.#watch();
     await new Promise<void>(resolve => startTimeout(resolve, IDLE_TASK_POLL_MS));
-    this.#held--;
+    this.#paused--;
   }
 
   #begin({ job, ticket, isLight }: QueuedCall): boolean {
@@ -440,7 +440,7 @@ export class Runner {
   #countBlocked(): void {
     const unstored = unstoredResults();
     const waits = threadWaits.count - this.#surplusWaits - unstored + Math.min(unstored, MAX_UNSTORED);
-    const blocked = Math.min(this.#running.size - this.#light - this.#held, waits);
+    const blocked = Math.min(this.#running.size - this.#light - this.#paused, waits);
     const isVacant = blocked > 0 && this.#isVacant;
     if (blocked === this.#blocked && isVacant === this.#wasVacant) return;
     this.#blocked = blocked;

@@ -20,7 +20,7 @@ export class Order extends Property {
   #count = 0;
 
   override onEvent(event: Event): void {
-    if (event.type === "hold" && ["waiting", "throttled", "ready", "away"].includes(event.job.state))
+    if (event.type === "postpone" && ["waiting", "throttled", "ready", "away"].includes(event.job.state))
       this.#held.add(event.job);
     if (event.type !== "resume" || !this.#held.delete(event.job)) return;
     if (event.isPreferred) this.#preferred.add(event.job);

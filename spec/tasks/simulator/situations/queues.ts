@@ -71,7 +71,7 @@ describe("clients take turns", () => {
   });
 });
 
-test("the byte budget does not block a subtask of a task with `cpus: 0`, even while another task is running", () => {
+test("the limit on input bytes does not block a subtask of a task with `cpus: 0`, even while another task is running", () => {
   const reader = task([sleep(200), children(task([], {}, { inputs: [0] }))], { cpus: 0 }, { inputs: [4] });
   const world = run([reader, task([sleep(5000)], {}, { at: 100 })], { slots: 2, minWorkers: 1, isUrgent: true });
   expect(world.topLevel[0]!.endedAt).toBeLessThan(1000);
@@ -80,14 +80,14 @@ test("the byte budget does not block a subtask of a task with `cpus: 0`, even wh
 test("jobs that the planner resumes at different times keep the queue in order", () => {
   const world = run(
     times(30, () => task([sleep(10)])),
-    { incidents: [incident(1, "hold", 0, 200)] },
+    { incidents: [incident(1, "postpone", 0, 200)] },
   );
   expect(outcomesOf(world)).toEqual(times(30, () => "done"));
 });
 
 test("jobs that are held while the cluster has them stay held when they return to the local queue", () => {
   const programs = times(20, () => task([], {}, { isAway: true }));
-  const world = run(programs, { incidents: [incident(0.5, "hold", 0, 500)] });
+  const world = run(programs, { incidents: [incident(0.5, "postpone", 0, 500)] });
   expect(world.topLevel.some(({ worker, startedAt }) => worker !== undefined && startedAt > 100)).toBe(true);
 });
 

@@ -58,7 +58,7 @@ describe("the pool warns of a stall", () => {
     expect(stalls([named("slow", [compute(40_000), sleep(60_000)]), named("next", [])])).toHaveLength(1);
   });
 
-  test("when queued jobs need the byte budget that a waiting job holds", () => {
+  test("when queued jobs need the limit on input bytes that a waiting job holds", () => {
     const programs = [named("slow", [sleep(40_000)], {}, { inputs: [4] }), named("next", [], {}, { inputs: [0] })];
     expect(stalls(programs, { slots: 2 })).toMatchObject([{ holders: "slow", queued: "next" }]);
   });

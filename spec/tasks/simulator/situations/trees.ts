@@ -7,7 +7,7 @@ import { compute, outcomesOf, type Submission, scenarioFor, task, times } from "
 
 const LEAVES = 64;
 
-/** In results. The planner's budget is a quarter of it. */
+/** In results. The planner's share is a quarter of it. */
 const CAPACITY = 24;
 
 /** Applies a plan to the top-level calls, as src/tasks/scheduler/planner.ts does once it knows the sizes. */
@@ -24,7 +24,7 @@ class PlannedWorld extends World {
       this.#plan.add(step);
       this.#steps.set(call, step);
       this.#jobs.set(step, call.job);
-      this.emit({ type: "hold", job: call.job });
+      this.emit({ type: "postpone", job: call.job });
     }
     this.#plan.sort();
     this.#release();
@@ -37,7 +37,7 @@ class PlannedWorld extends World {
   }
 
   #release(): void {
-    for (const step of this.#plan.release({ budget: CAPACITY / 4, window: 2 * this.scenario.config.slots }))
+    for (const step of this.#plan.release({ share: CAPACITY / 4, window: 2 * this.scenario.config.slots }))
       this.emit({ type: "resume", job: this.#jobs.get(step)!, isPreferred: this.#plan.isPreferred(step) });
   }
 }

@@ -1,4 +1,4 @@
-import { Budget } from "../../../base/async/budget.ts";
+import { WeightedSemaphore } from "../../../base/async/weighted-semaphore.ts";
 import { AlreadySealedError, FreedError, NotSealedError, ObjectLostError } from "../../../base/errors.ts";
 import { timeouts } from "../../../base/timeouts.ts";
 import { Code } from "../../../native/code.ts";
@@ -59,7 +59,7 @@ export class Receiver {
   readonly #sources: Sources;
   readonly #signal: AbortSignal;
   readonly #outcomes: Outcomes;
-  readonly #transfers: Budget;
+  readonly #transfers: WeightedSemaphore;
   readonly #refetches = new Refetches();
   /** Weak refs to the objects that may overflow, by key. */
   readonly #ofCalls = new Map<string, ObjectRef>();
@@ -74,7 +74,7 @@ export class Receiver {
     this.#sources = sources;
     this.#signal = signal;
     this.#outcomes = outcomes;
-    this.#transfers = new Budget(capacity * FETCH_SHARE);
+    this.#transfers = new WeightedSemaphore(capacity * FETCH_SHARE);
   }
 
   /** Total size of the objects that are being received. */
@@ -120,7 +120,7 @@ export class Receiver {
           const object = await nodeAccessOf(store).receive(wanted.ref, { inband, buffers, references }, options);
           return (await this.#fill(object, wanted, answer, source)) ? object : undefined;
         });
-        // Wait for the object's parts outside the budget, because their own transfers need it.
+        // Wait for the object's parts outside the semaphore, because their own transfers need it.
         if (filled !== undefined) await this.#complete(filled, wanted, bytes, holdMs);
         return;
       } catch (error) {

@@ -3,9 +3,9 @@
 import * as is from "../../../rpc/schema.ts";
 import type { JobOptions, Printed } from "../../../tasks/protocol/messages.ts";
 import type { TaskCall } from "../../../tasks/protocol/task-call.ts";
-import type { ActorShare, Amounts } from "../../../tasks/state-machine/budgets.ts";
 import type { JobFailure, Event as SchedulerEvent } from "../../../tasks/state-machine/events.ts";
 import type { Job } from "../../../tasks/state-machine/job.ts";
+import type { ActorShare, Amounts } from "../../../tasks/state-machine/resources.ts";
 
 export type Requirements = Pick<JobOptions, "cpus" | "resources">;
 

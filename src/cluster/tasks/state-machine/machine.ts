@@ -2,11 +2,11 @@ import { OFFER_DELAY_MS, PING_INTERVAL_MS, PREFETCH_HOLD_MS } from "../../timeou
 import { accept, acknowledge, dialogWith, flush, isSilent, ping, send, supersedes } from "./dialogs.ts";
 import type { Effect, Event, Message, MessageOf } from "./events.ts";
 import { updateOffers } from "./offers.ts";
-import { updateOverflow } from "./overflow.ts";
 import * as owner from "./owner.ts";
 import { reroute, route, routeParked } from "./routing.ts";
 import * as runner from "./runner.ts";
 import type { Dialog, State } from "./state.ts";
+import { updateSurplus } from "./surplus.ts";
 
 const MAX_DEPARTED_NODES = 1000;
 
@@ -97,7 +97,7 @@ function dispatch(state: State): void {
     runner.moveActors(state);
   }
   runner.announceStreams(state);
-  updateOverflow(state);
+  updateSurplus(state);
   updateOffers(state);
   runner.pull(state);
   flush(state);
@@ -163,7 +163,7 @@ function onLeft(state: State, { node }: EventOf<"left">): void {
   state.members.delete(node);
   if (dialog !== undefined && state.departed.add(node).size > MAX_DEPARTED_NODES)
     state.departed.delete(state.departed.values().next().value!);
-  for (const [key, { offer }] of state.held) if (offer.owner === node) state.held.delete(key);
+  for (const [key, { offer }] of state.pendingOffers) if (offer.owner === node) state.pendingOffers.delete(key);
   reroute(state);
 }
 

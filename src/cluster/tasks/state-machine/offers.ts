@@ -5,7 +5,7 @@ import { OFFER_TTL_MS } from "../../timeouts.ts";
 import { dialogWith, ping } from "./dialogs.ts";
 import { isIdle } from "./room.ts";
 import { isAvailable } from "./routing.ts";
-import { ANY_STREAM, type Group, nodeStream, PLAIN_OVERFLOW, resourceStream, type State } from "./state.ts";
+import { ANY_STREAM, type Group, nodeStream, PLAIN_SURPLUS, resourceStream, type State } from "./state.ts";
 
 /** The maximum number of open offers of a group. */
 export const MAX_OFFERS = 32;
@@ -27,14 +27,14 @@ export function retract(state: State, group: Group, id: number): void {
 /** Keeps offers open for `count` jobs, of which `first` has the highest priority. */
 export function updateWindow(state: State, group: Group, count: number, first: Job | undefined): void {
   const { offers, nodes } = group;
-  const isOverflow = state.overflows.has(group.name);
+  const isSurplus = state.surpluses.has(group.name);
   const size = Math.min(count, nodes.length, MAX_OFFERS);
   for (const [id, { offer, since }] of offers) {
     const hasExpired = state.now - since >= OFFER_TTL_MS;
     if (size > 0 && !hasExpired && offer.priority === first!.priority) continue;
     retract(state, group, id);
     // Nobody has bid. A ping shows whether the nodes are only busy, or cannot reach this one.
-    if (hasExpired && !isOverflow) for (const node of nodes.slice(0, MAX_OFFERS)) ping(state, dialogWith(state, node));
+    if (hasExpired && !isSurplus) for (const node of nodes.slice(0, MAX_OFFERS)) ping(state, dialogWith(state, node));
   }
   if (size === 0 || offers.size >= Math.min(nodes.length, MAX_OFFERS)) return;
   for (const stream of streamsFor(state, group, size)) {
@@ -45,7 +45,7 @@ export function updateWindow(state: State, group: Group, count: number, first: J
       lane: name,
       priority: first!.priority,
       ...requirements,
-      ...(isOverflow && { isOverflow }),
+      ...(isSurplus && { isOverflow: true }),
       ...(group.isStuck && { isStuck: true }),
     };
     offers.set(offer.id, { stream, offer, since: state.now });
@@ -70,12 +70,12 @@ function streamsFor(state: State, group: Group, size: number): string[] {
 
 function sharedStreamOf(state: State, group: Group): string | undefined {
   const [name] = Object.keys(group.requirements.resources ?? {});
-  const isPlain = group.name === PLAIN_OVERFLOW;
+  const isPlain = group.name === PLAIN_SURPLUS;
   // A reader that holds an offer too large for it stops reading that shared stream, so prefer the nodes' own streams.
   if (!isPlain && (name === undefined || group.nodes.length <= MAX_OFFERS)) return undefined;
   // If this node has the resource, it would read and repost its own offers in a loop. That is acceptable only for
-  // overflow groups, whose offers are rate-limited.
-  if (!state.overflows.has(group.name) && name! in state.resources) return undefined;
+  // surplus groups, whose offers are rate-limited.
+  if (!state.surpluses.has(group.name) && name! in state.resources) return undefined;
   // An idle node reads the shared stream, and so would consume its own offers. It offers only jobs that it cannot run
   // itself, so that could continue for as long as an actor holds their slots.
   if (isPlain && isIdle(state)) return undefined;

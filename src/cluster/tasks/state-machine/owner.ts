@@ -6,10 +6,10 @@ import { send } from "./dialogs.ts";
 import type { Grant, MessageOf } from "./events.ts";
 import { Failures } from "./failures.ts";
 import { MAX_OFFERS, retract } from "./offers.ts";
-import { overflowJobs } from "./overflow.ts";
 import { MAX_BID } from "./room.ts";
 import { canTake, codeOf, giveToScheduler, isMovable, isUnpinned, reroute, route } from "./routing.ts";
 import { type Dialog, type Group, nodeStream, type State, type Task } from "./state.ts";
+import { surplusJobs } from "./surplus.ts";
 
 /** A task that cannot run on its own node fails once others have been unable to fetch its arguments this often. */
 const MAX_FAILED_FETCHES = 3;
@@ -78,10 +78,10 @@ export function disconnect(state: State, client: number): void {
 
 export function onBid(state: State, dialog: Dialog, bid: MessageOf<"claim">): void {
   const { lane: name, offer, room, isCrowdedOut } = bid;
-  const overflow = state.overflows.get(name);
-  const group = overflow ?? state.groups.get(name);
+  const surplus = state.surpluses.get(name);
+  const group = surplus ?? state.groups.get(name);
   const member = state.members.get(dialog.node);
-  const waiting = overflow === undefined ? group?.jobs.plainJobs() : overflowJobs(state, overflow);
+  const waiting = surplus === undefined ? group?.jobs.plainJobs() : surplusJobs(state, surplus);
   const jobs: Job[] = [];
   // An undeliverable grant would count as a lost attempt, so grant no tasks until the runner has acknowledged a batch.
   const count = dialog.isConfirmed ? Math.min(room, MAX_BID) : 0;
@@ -95,7 +95,7 @@ export function onBid(state: State, dialog: Dialog, bid: MessageOf<"claim">): vo
   // With more nodes than `MAX_OFFERS`, retract the offer anyway, so that another node gets one. A node whose bid was
   // filled can bid again without an offer.
   if (group !== undefined && (!isKept || (room > 0 && group.nodes.length > MAX_OFFERS))) retract(state, group, offer);
-  if (group !== undefined && overflow === undefined && (dialog.isConfirmed || room === 0)) {
+  if (group !== undefined && surplus === undefined && (dialog.isConfirmed || room === 0)) {
     group.busySince = Math.min(group.busySince, state.now);
     // Clients take turns.
     if (jobs.length > 0) group.jobs.levels[0]!.rotate(jobs[0]!.owner);

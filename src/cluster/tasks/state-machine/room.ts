@@ -1,10 +1,10 @@
 /** How many tasks this node may pull. */
 
-import { TOLERANCE } from "../../../tasks/state-machine/budgets.ts";
 import { isPlain, type Job } from "../../../tasks/state-machine/job.ts";
+import { TOLERANCE } from "../../../tasks/state-machine/resources.ts";
 import { ARGUMENT_ARRIVAL_MS, BUSY_NODE_TURN_MS, OFFER_DELAY_MS } from "../../timeouts.ts";
 import type { Guest, Requirements } from "./events.ts";
-import { type HeldOffer, isOverflow, type State } from "./state.ts";
+import { isSurplus, type PendingOffer, type State } from "./state.ts";
 
 /** The maximum number of tasks in one bid. */
 export const MAX_BID = 512;
@@ -20,8 +20,8 @@ const BRIEF_TASKS_PER_WORKER = 4;
 
 /** The number of slots that are neither in use nor needed by a local job or a bid. Negative if jobs are queued. */
 export function freeSlots(state: State): number {
-  const { usedSlots, heldSlots, ready, resources, config } = state.scheduler;
-  const isNext = (job: Job) => resources.fits(job) && job.cpus <= config.slots - heldSlots;
+  const { usedSlots, actorSlots, ready, resources, config } = state.scheduler;
+  const isNext = (job: Job) => resources.fits(job) && job.cpus <= config.slots - actorSlots;
   let needed = ready.plainCount + reserved(state, slotsOf);
   for (const { special } of ready.levels)
     for (const { first, size } of special.values()) if (isNext(first!)) needed += size * first!.cpus;
@@ -53,20 +53,20 @@ export function freeRoom(state: State, { cpus = 1, resources = {} }: Requirement
   return Math.max(0, Math.floor(room));
 }
 
-/** Whether this node may take other nodes' overflow. It first stays idle briefly, in case a local task needs a slot. */
+/** Whether this node may take other nodes' surplus. It first stays idle briefly, in case a local task needs a slot. */
 export function isIdle({ idleSince, isHelping, now }: State): boolean {
   return now - idleSince >= (isHelping ? 0 : OFFER_DELAY_MS);
 }
 
 /** The number of tasks to bid for. */
-export function roomFor(state: State, { offer, since }: HeldOffer): number {
-  // A throttled job shows that the byte budget is used up.
+export function roomFor(state: State, { offer, since }: PendingOffer): number {
+  // A throttled job shows that the limit on input bytes is used up.
   if (state.scheduler.firstThrottled !== undefined || state.slots === 0) return 0;
   const cpus = slotsOf(offer);
-  if (isOverflow(offer) && cpus > 0 && !isIdle(state)) return 0;
+  if (isSurplus(offer) && cpus > 0 && !isIdle(state)) return 0;
   let slots = freeSlots(state);
   // Bid even when busy once the offer is old enough, or tasks that need this node would starve behind local ones.
-  if (slots < cpus && !isOverflow(offer) && state.now - since >= BUSY_NODE_TURN_MS) slots = slotsForTurn(state, cpus);
+  if (slots < cpus && !isSurplus(offer) && state.now - since >= BUSY_NODE_TURN_MS) slots = slotsForTurn(state, cpus);
   const taken = state.guests.size + reserved(state, () => 1);
   const room = Math.max(freeRoom(state, offer, slots), prefetchRoom(state, offer, taken));
   return Math.max(0, Math.min(room, MAX_BID, MAX_GUESTS - taken));
@@ -75,7 +75,7 @@ export function roomFor(state: State, { offer, since }: HeldOffer): number {
 // The slots that a busy node may bid for: those not taken by actors, bids or guests. Generators are ignored because
 // they mostly wait, and guests with fewer `cpus` because they would starve a task that needs many.
 function slotsForTurn(state: State, cpus: number): number {
-  let slots = state.slots - state.scheduler.heldSlots - reserved(state, slotsOf);
+  let slots = state.slots - state.scheduler.actorSlots - reserved(state, slotsOf);
   for (const { grant, job } of state.guests) {
     const { stream, options } = grant.call;
     if (!stream && job?.state !== "hosting" && slotsOf(options) >= cpus) slots -= slotsOf(options);
@@ -99,7 +99,8 @@ function prefetchRoom({ scheduler, lastGrantSize, guests }: State, offer: Requir
 function reserved({ bidding, now }: State, amountOf: (requirements: Requirements) => number): number {
   let sum = 0;
   for (const { bids } of bidding)
-    for (const { held, room, since } of bids) if (now - since < ARGUMENT_ARRIVAL_MS) sum += room * amountOf(held.offer);
+    for (const { pending, room, since } of bids)
+      if (now - since < ARGUMENT_ARRIVAL_MS) sum += room * amountOf(pending.offer);
   return sum;
 }
 

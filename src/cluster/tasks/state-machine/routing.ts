@@ -1,12 +1,12 @@
 /** Decides where a task waits: in the local scheduler, in a group, or parked until a node is available. */
 
-import { type ActorShare, blockersOf } from "../../../tasks/state-machine/budgets.ts";
 import type { JobFailure } from "../../../tasks/state-machine/events.ts";
 import type { Job } from "../../../tasks/state-machine/job.ts";
+import { type ActorShare, blockersOf } from "../../../tasks/state-machine/resources.ts";
 import { PARKED_TASK_TIMEOUT_MS } from "../../timeouts.ts";
 import { isSilent } from "./dialogs.ts";
 import type { Member, Requirements } from "./events.ts";
-import { Group, overflowName, type State, type Task } from "./state.ts";
+import { Group, type State, surplusName, type Task } from "./state.ts";
 
 /** An error message explains at most this many nodes. */
 const MAX_EXPLAINED_NODES = 3;
@@ -132,7 +132,7 @@ export function giveToScheduler(state: State, task: Task, failure?: JobFailure):
 }
 
 function groupFor(state: State, job: Job, nodes: readonly string[], mayMove: boolean): Group {
-  const name = `${nodes.length === 1 ? nodes[0] : Bun.hash(nodes.join())} ${mayMove} ${overflowName(job)}`;
+  const name = `${nodes.length === 1 ? nodes[0] : Bun.hash(nodes.join())} ${mayMove} ${surplusName(job)}`;
   return state.groups.get(name) ?? state.groups.getOrInsert(name, new Group(name, requirementsOf(job), nodes, mayMove));
 }
 

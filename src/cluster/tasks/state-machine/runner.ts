@@ -1,7 +1,7 @@
 /** The runner's side: reads offers, bids for as many tasks as it has room for, and reports on them. */
 
-import { blockersOf, TOLERANCE } from "../../../tasks/state-machine/budgets.ts";
 import { isFinal, type Job } from "../../../tasks/state-machine/job.ts";
+import { blockersOf, TOLERANCE } from "../../../tasks/state-machine/resources.ts";
 import { OFFER_DELAY_MS, OFFER_TTL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
 import { dialogWith, send } from "./dialogs.ts";
 import {
@@ -19,10 +19,10 @@ import { fits, isAvailable } from "./routing.ts";
 import {
   ANY_STREAM,
   type Dialog,
-  type HeldOffer,
-  isOverflow,
+  isSurplus,
   nodeStream,
-  PLAIN_OVERFLOW,
+  type PendingOffer,
+  PLAIN_SURPLUS,
   resourceStream,
   type State,
 } from "./state.ts";
@@ -31,14 +31,14 @@ export function onOffers(state: State, stream: string, offers: readonly Offer[])
   state.reading.delete(stream);
   for (const offer of offers) {
     if (offer.owner === state.config.node) {
-      const group = state.overflows.get(offer.lane);
+      const group = state.surpluses.get(offer.lane);
       if (group !== undefined) retract(state, group, offer.id);
       continue;
     }
     const key = keyOf(offer);
     // The offer replaces one that has expired at its owner, and keeps that one's place in the order.
-    const since = state.held.get(key)?.since ?? state.now;
-    state.held.set(key, { stream, offer, since, expiresAt: state.now + 2 * OFFER_TTL_MS, isReported: false });
+    const since = state.pendingOffers.get(key)?.since ?? state.now;
+    state.pendingOffers.set(key, { stream, offer, since, expiresAt: state.now + 2 * OFFER_TTL_MS, isReported: false });
   }
 }
 
@@ -50,16 +50,16 @@ function keyOf({ owner, lane: group }: Offer): string {
 export function pull(state: State): void {
   if (state.isDraining || !state.isOnline) {
     // Decline offers from reads that began earlier. Otherwise no other node would get them until they expire.
-    for (const { offer, isReported } of state.held.values())
+    for (const { offer, isReported } of state.pendingOffers.values())
       if (!isReported && state.members.has(offer.owner))
         send(state, dialogWith(state, offer.owner), { type: "claim", lane: offer.lane, offer: offer.id, room: 0 });
-    state.held.clear();
+    state.pendingOffers.clear();
     return;
   }
   // A node whose own jobs wait for space makes no bids, and would only read the offers for those jobs.
   const hasRoom = freeSlots(state) > 0 && state.scheduler.firstThrottled === undefined;
   state.idleSince = hasRoom ? Math.min(state.idleSince, state.now) : Number.POSITIVE_INFINITY;
-  if (state.held.size > 0) placeBids(state);
+  if (state.pendingOffers.size > 0) placeBids(state);
   // A node always reads its own stream, to tell the owners when it is busy.
   read(state, nodeStream(state.config.node));
   for (const name in state.resources)
@@ -69,37 +69,37 @@ export function pull(state: State): void {
 }
 
 function placeBids(state: State): void {
-  const rank = (offer: Offer) => Number(isOverflow(offer));
-  const sorted = [...state.held].sort(
+  const rank = (offer: Offer) => Number(isSurplus(offer));
+  const sorted = [...state.pendingOffers].sort(
     ([, { offer: a }], [, { offer: b }]) => b.priority - a.priority || rank(a) - rank(b),
   );
-  for (const [key, held] of sorted) {
-    const { owner, lane: group, id } = held.offer;
+  for (const [key, pending] of sorted) {
+    const { owner, lane: group, id } = pending.offer;
     // An owner that is not listed has just joined, or has died.
     const isKnown = state.members.has(owner);
-    const room = isKnown ? roomFor(state, held) : 0;
-    if (room > 0 || state.now >= held.expiresAt) state.held.delete(key);
+    const room = isKnown ? roomFor(state, pending) : 0;
+    if (room > 0 || state.now >= pending.expiresAt) state.pendingOffers.delete(key);
     // Don't report being busy while a recent bid is unanswered: the room that it reserves may turn out to be free.
     const isWaiting = state.dialogs.get(owner)?.bids.some(({ since }) => since > state.now - OFFER_TTL_MS);
-    if (room === 0 && (held.isReported || !isKnown || isWaiting)) continue;
-    held.isReported = true;
+    if (room === 0 && (pending.isReported || !isKnown || isWaiting)) continue;
+    pending.isReported = true;
     const dialog = dialogWith(state, owner);
-    const isCrowdedOut = state.scheduler.isCrowdedOut(held.offer);
+    const isCrowdedOut = state.scheduler.isCrowdedOut(pending.offer);
     send(state, dialog, { type: "claim", lane: group, offer: id, room, ...(isCrowdedOut && { isCrowdedOut }) });
     if (room === 0) continue;
-    dialog.bids.push({ held, room, since: state.now });
+    dialog.bids.push({ pending, room, since: state.now });
     state.bidding.add(dialog);
-    state.isHelping = isOverflow(held.offer);
+    state.isHelping = isSurplus(pending.offer);
   }
-  if (state.held.size > 0) state.wakeIn(OFFER_DELAY_MS);
+  if (state.pendingOffers.size > 0) state.wakeIn(OFFER_DELAY_MS);
 }
 
 function read(state: State, stream: string): void {
   if (state.reading.has(stream)) return;
   const isShared = stream !== nodeStream(state.config.node);
-  // The next offer could replace a held one, whose owner would then wait for it to expire.
-  const isHolding = (held: HeldOffer) => held.stream === stream && state.members.has(held.offer.owner);
-  if (isShared && state.held.values().some(isHolding)) return;
+  // The next offer could replace a pending one, whose owner would then wait for it to expire.
+  const isFromStream = (pending: PendingOffer) => pending.stream === stream && state.members.has(pending.offer.owner);
+  if (isShared && state.pendingOffers.values().some(isFromStream)) return;
   state.reading.add(stream);
   state.effects.push({ type: "read", stream });
 }
@@ -109,7 +109,7 @@ export function onGrant(state: State, dialog: Dialog, { grants }: MessageOf<"gra
   const isFilled = bid?.room === grants.length;
   state.lastGrantSize = isFilled ? grants.length : 0;
   // The group probably has more, so the next bid does not wait for an offer through Redis.
-  if (isFilled) state.held.getOrInsert(keyOf(bid.held.offer), { ...bid.held, since: state.now });
+  if (isFilled) state.pendingOffers.getOrInsert(keyOf(bid.pending.offer), { ...bid.pending, since: state.now });
   if (dialog.bids.length === 0) state.bidding.delete(dialog);
   if (state.isDraining) {
     const numbers = grants.map(({ number }) => number);
@@ -225,8 +225,8 @@ export function recall(state: State): void {
  */
 export function giveBackSurplus(state: State): void {
   const { resources, usedSlots } = state.scheduler;
-  // Moving is pointless if a slot is free here, or if this node's own overflow is already on offer to all others.
-  const mayMove = usedSlots >= state.slots && state.overflows.get(PLAIN_OVERFLOW)?.nodes.length !== state.members.size;
+  // Moving is pointless if a slot is free here, or if this node's own surplus is already on offer to all others.
+  const mayMove = usedSlots >= state.slots && state.surpluses.get(PLAIN_SURPLUS)?.nodes.length !== state.members.size;
   const isStale = ({ job, since, grant }: Guest, index: number) => {
     if (job?.state !== "ready" && job?.state !== "throttled") return false;
     if (state.scheduler.isCrowdedOut(job.call.options)) return state.now - since >= PREFETCH_HOLD_MS;
@@ -245,7 +245,7 @@ export function giveBackSurplus(state: State): void {
     giveBack(state, surplus, "unstarted");
     state.lastGrantSize = 0;
     // Reset the age of this owner's offers, so that idle nodes can bid for the returned tasks before this one does.
-    for (const held of state.held.values()) if (held.offer.owner === node) held.since = state.now;
+    for (const pending of state.pendingOffers.values()) if (pending.offer.owner === node) pending.since = state.now;
   }
 }
 

@@ -1,6 +1,6 @@
-import { type Amounts, Resources } from "../../../tasks/state-machine/budgets.ts";
 import type { Job } from "../../../tasks/state-machine/job.ts";
 import { JobQueue } from "../../../tasks/state-machine/job-queue.ts";
+import { type Amounts, Resources } from "../../../tasks/state-machine/resources.ts";
 import type { State as Scheduler } from "../../../tasks/state-machine/state.ts";
 import type { Batch, Effect, Guest, GuestClient, Member, Message, Offer, Requirements } from "./events.ts";
 import type { Failures } from "./failures.ts";
@@ -27,16 +27,16 @@ export const ANY_STREAM = "any";
 export const nodeStream = (node: string): string => `node:${node}`;
 export const resourceStream = (name: string): string => `resource:${name}`;
 
-/** The name of the overflow of jobs without requirements, which is also how release 0.3 recognizes it. */
-export const PLAIN_OVERFLOW = "";
+/** The name of the surplus of jobs without requirements, which is also how release 0.3 recognizes it. */
+export const PLAIN_SURPLUS = "";
 
-export function overflowName({ call: { options } }: Job): string {
+export function surplusName({ call: { options } }: Job): string {
   const { cpus, resources } = options;
-  return cpus === undefined && resources === undefined ? PLAIN_OVERFLOW : JSON.stringify([cpus, resources]);
+  return cpus === undefined && resources === undefined ? PLAIN_SURPLUS : JSON.stringify([cpus, resources]);
 }
 
-export const isOverflow = (offer: Offer): boolean =>
-  !offer.isStuck && (offer.isOverflow ?? offer.lane === PLAIN_OVERFLOW);
+export const isSurplus = (offer: Offer): boolean =>
+  !offer.isStuck && (offer.isOverflow ?? offer.lane === PLAIN_SURPLUS);
 
 /**
  * The states of a task that this node owns, each with the states that may follow it.
@@ -80,11 +80,11 @@ export class Group {
   readonly jobs = new JobQueue(() => true);
   /** The open offers by ID. */
   readonly offers = new Map<number, { readonly stream: string; readonly offer: Offer; readonly since: number }>();
-  /** When a bid first left tasks in this group. For an overflow group, when its local backlog began. */
+  /** When a bid first left tasks in this group. For a surplus group, when its local backlog began. */
   busySince = Number.POSITIVE_INFINITY;
   /** The earliest time at which a retry in this group stops avoiding the nodes where it has failed. */
   rerouteAt = Number.POSITIVE_INFINITY;
-  /** Whether an overflow waits for this node's actors. Busy nodes then give it a turn too. */
+  /** Whether a surplus waits for this node's actors. Busy nodes then give it a turn too. */
   isStuck = false;
 
   /** With `isMovable`, the one node in `nodes` is only preferred, and others may take the tasks once it is busy. */
@@ -97,7 +97,7 @@ export class Group {
 }
 
 /** An offer that this node has read, and will bid on when it has room. */
-export interface HeldOffer {
+export interface PendingOffer {
   readonly stream: string;
   readonly offer: Offer;
   since: number;
@@ -130,7 +130,7 @@ export class Dialog {
   readonly guests = new Map<number, Guest>();
   readonly clients = new Map<number, GuestClient>();
   /** The unanswered bids, oldest first. */
-  readonly bids: { readonly held: HeldOffer; readonly room: number; readonly since: number }[] = [];
+  readonly bids: { readonly pending: PendingOffer; readonly room: number; readonly since: number }[] = [];
 
   constructor(
     readonly node: string,
@@ -164,10 +164,10 @@ export class State {
   readonly locating = new Sequencer<number, Task>();
   readonly parked = new Set<Task>();
   readonly groups = new Map<string, Group>();
-  /** By `overflowName`. These groups hold no tasks, but represent jobs that wait for a busy node and could move. */
-  readonly overflows = new Map<string, Group>();
-  /** When the overflow is next examined. */
-  overflowAt = 0;
+  /** By `surplusName`. These groups hold no tasks, but represent jobs that wait for a busy node and could move. */
+  readonly surpluses = new Map<string, Group>();
+  /** When the surplus is next examined. */
+  surplusAt = 0;
   /** Why nodes have refused a version of a module, by `codeOf` and node. */
   readonly refusals = new Map<string, Map<string, { readonly why: string; readonly until: number }>>();
   /** How often other nodes have failed to fetch a job's arguments. */
@@ -180,7 +180,7 @@ export class State {
   /** The streams with a read in progress. */
   readonly reading = new Set<string>();
   /** By owner and group. */
-  readonly held = new Map<string, HeldOffer>();
+  readonly pendingOffers = new Map<string, PendingOffer>();
   /** The dialogs with unanswered bids. */
   readonly bidding = new Set<Dialog>();
   readonly guests = new Set<Guest>();
@@ -196,7 +196,7 @@ export class State {
   lastGrantSize = 0;
   /** Since when a slot has been free. */
   idleSince = Number.POSITIVE_INFINITY;
-  /** The last bid was for the overflow of another node. */
+  /** The last bid was for the surplus of another node. */
   isHelping = false;
 
   /** The time and the effects of the current event. */

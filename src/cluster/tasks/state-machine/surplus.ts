@@ -5,7 +5,7 @@ import { OFFER_DELAY_MS } from "../../timeouts.ts";
 import { MAX_OFFERS, retract, updateWindow } from "./offers.ts";
 import { freeRoom } from "./room.ts";
 import { canRunHere, canTake, fits, giveToScheduler, isAvailable, isMovable, requirementsOf } from "./routing.ts";
-import { Group, overflowName, PLAIN_OVERFLOW, type State } from "./state.ts";
+import { Group, PLAIN_SURPLUS, type State, surplusName } from "./state.ts";
 
 /** Maximum jobs scanned per queue for ones that can move to another node. */
 const MAX_SCANNED_JOBS = 1024;
@@ -13,7 +13,7 @@ const MAX_SCANNED_JOBS = 1024;
 /** Maximum queues and groups scanned. In the worst case, every job has different requirements and its own queue. */
 const MAX_SCANNED_QUEUES = 256;
 
-/** How many overflows, each with its own requirements, are offered at a time. */
+/** How many surpluses, each with its own requirements, are offered at a time. */
 const MAX_OFFERED_GROUPS = 16;
 
 /** Assumed transfer rate, about gigabit Ethernet. A job waits for its arguments' transfer time before it may move. */
@@ -28,23 +28,23 @@ interface Backlog {
   readonly queues: (() => IteratorObject<Job>)[];
 }
 
-export function updateOverflow(state: State): void {
-  const { overflows, now } = state;
+export function updateSurplus(state: State): void {
+  const { surpluses, now } = state;
   const { ready, light, throttled } = state.scheduler;
   const isQueued = ready.size + light.size + throttled.size > 0 && state.members.size > 0;
   if (!isQueued && !state.groups.values().some(({ isMovable }) => isMovable)) {
-    for (const group of overflows.values()) remove(state, group);
+    for (const group of surpluses.values()) remove(state, group);
     return;
   }
-  if (now >= state.overflowAt) {
-    state.overflowAt = now + OFFER_DELAY_MS;
+  if (now >= state.surplusAt) {
+    state.surplusAt = now + OFFER_DELAY_MS;
     const backlogs = backlogsOf(state);
-    for (const group of overflows.values()) if (!backlogs.has(group.name)) remove(state, group);
+    for (const group of surpluses.values()) if (!backlogs.has(group.name)) remove(state, group);
     // Take back from only one backlog per round, because `freeRoom` is outdated until the scheduler has those jobs.
     backlogs.values().some(backlog => takeBack(state, backlog));
     let offered = 0;
     for (const [name, backlog] of backlogs) {
-      const group = overflows.getOrInsertComputed(
+      const group = surpluses.getOrInsertComputed(
         name,
         () => new Group(name, requirementsOf(backlog.sample), [], false),
       );
@@ -54,11 +54,11 @@ export function updateOverflow(state: State): void {
       if (group.nodes.length > 0) offered++;
     }
   }
-  state.wakeIn(state.overflowAt - now);
+  state.wakeIn(state.surplusAt - now);
 }
 
-/** The jobs behind one entry of `State.overflows`: they have waited for a while, and could run elsewhere. */
-export function overflowJobs(state: State, group: Group): IteratorObject<Job> | undefined {
+/** The jobs behind one entry of `State.surpluses`: they have waited for a while, and could run elsewhere. */
+export function surplusJobs(state: State, group: Group): IteratorObject<Job> | undefined {
   const backlog = backlogsOf(state).get(group.name);
   return backlog && jobsOf(state, group, backlog);
 }
@@ -66,7 +66,7 @@ export function overflowJobs(state: State, group: Group): IteratorObject<Job> | 
 function backlogsOf(state: State): Map<string, Backlog> {
   const { ready, light, throttled } = state.scheduler;
   const backlogs = new Map<string, Backlog>();
-  const backlogOf = (sample: Job) => backlogs.getOrInsert(overflowName(sample), { sample, groups: [], queues: [] });
+  const backlogOf = (sample: Job) => backlogs.getOrInsert(surplusName(sample), { sample, groups: [], queues: [] });
   const movable = state.groups.values().filter(({ isMovable, jobs }) => isMovable && jobs.size > 0);
   for (const group of movable.take(MAX_SCANNED_QUEUES))
     backlogOf(group.jobs.plainJobs().next().value).groups.push(group);
@@ -76,7 +76,7 @@ function backlogsOf(state: State): Map<string, Backlog> {
     for (const queue of queues.take(MAX_SCANNED_QUEUES))
       backlogOf(queue.first!).queues.push(() => Iterator.from(queue));
   }
-  for (const jobs of Map.groupBy(throttled.plainJobs().take(MAX_SCANNED_JOBS), overflowName).values())
+  for (const jobs of Map.groupBy(throttled.plainJobs().take(MAX_SCANNED_JOBS), surplusName).values())
     backlogOf(jobs[0]!).queues.push(() => jobs.values());
   return backlogs;
 }
@@ -86,7 +86,7 @@ function* jobsOf(state: State, { name, busySince }: Group, backlog: Backlog): Ge
   const { workers } = state.scheduler;
   // Forwarding a short task takes longer than running it. Only plain tasks queue up in workers.
   const hasShortTasks = workers.size > 0 && workers.values().every(({ ahead, active }) => ahead > 2 && active > 1);
-  if (hasShortTasks && name === PLAIN_OVERFLOW) return;
+  if (hasShortTasks && name === PLAIN_SURPLUS) return;
   // Ignore a preference for this node if the job would have to wait for an actor to stop.
   const isStuck = state.scheduler.isCrowdedOut(backlog.sample.call.options);
   const mayLeave = (job: Job) => (isStuck ? !job.call.isGuest : isMovable(state, job) && !state.failedFetches.has(job));
@@ -138,5 +138,5 @@ function offer(state: State, group: Group, waiting: IteratorObject<Job>): void {
 
 function remove(state: State, group: Group): void {
   for (const id of group.offers.keys()) retract(state, group, id);
-  state.overflows.delete(group.name);
+  state.surpluses.delete(group.name);
 }

@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test";
-import { Budget } from "../../src/base/async/budget.ts";
+import { WeightedSemaphore } from "../../src/base/async/weighted-semaphore.ts";
 
 /** Starts a transfer that ends when the test calls `end`. */
-function transfer(budget: Budget, log: string[], name: string, bytes: number, priority = 2) {
+function transfer(semaphore: WeightedSemaphore, log: string[], name: string, bytes: number, priority = 2) {
   const { promise, resolve } = Promise.withResolvers<void>();
-  const done = budget.run(bytes, priority, async () => {
+  const done = semaphore.run(bytes, priority, async () => {
     log.push(name);
     await promise;
   });
@@ -12,14 +12,14 @@ function transfer(budget: Budget, log: string[], name: string, bytes: number, pr
 }
 
 test("transfers run concurrently while their sizes fit the limit", async () => {
-  const budget = new Budget(100);
+  const semaphore = new WeightedSemaphore(100);
   const log: string[] = [];
-  const first = transfer(budget, log, "first", 60);
-  const second = transfer(budget, log, "second", 60);
-  const third = transfer(budget, log, "third", 10);
+  const first = transfer(semaphore, log, "first", 60);
+  const second = transfer(semaphore, log, "second", 60);
+  const third = transfer(semaphore, log, "third", 10);
   await Bun.sleep(0);
   expect(log).toEqual(["first"]);
-  expect(budget.used).toBe(60);
+  expect(semaphore.used).toBe(60);
   first.end();
   await first.done;
   await Bun.sleep(0);
@@ -27,14 +27,14 @@ test("transfers run concurrently while their sizes fit the limit", async () => {
   second.end();
   third.end();
   await Promise.all([second.done, third.done]);
-  expect(budget.used).toBe(0);
+  expect(semaphore.used).toBe(0);
 });
 
 test("a transfer larger than the limit runs alone", async () => {
-  const budget = new Budget(100);
+  const semaphore = new WeightedSemaphore(100);
   const log: string[] = [];
-  const small = transfer(budget, log, "small", 1);
-  const large = transfer(budget, log, "large", 1000);
+  const small = transfer(semaphore, log, "small", 1);
+  const large = transfer(semaphore, log, "large", 1000);
   small.end();
   await small.done;
   await Bun.sleep(0);
@@ -44,11 +44,11 @@ test("a transfer larger than the limit runs alone", async () => {
 });
 
 test("transfers that a get waits for start before prefetches", async () => {
-  const budget = new Budget(10);
+  const semaphore = new WeightedSemaphore(10);
   const log: string[] = [];
-  const running = transfer(budget, log, "running", 10);
-  const later = transfer(budget, log, "prefetch", 10, 1);
-  const sooner = transfer(budget, log, "get", 10, 2);
+  const running = transfer(semaphore, log, "running", 10);
+  const later = transfer(semaphore, log, "prefetch", 10, 1);
+  const sooner = transfer(semaphore, log, "get", 10, 2);
   running.end();
   await running.done;
   sooner.end();
@@ -59,9 +59,9 @@ test("transfers that a get waits for start before prefetches", async () => {
 });
 
 test("a failed transfer releases its share of the limit", async () => {
-  const budget = new Budget(10);
-  const failing = budget.run(10, 2, () => Promise.reject(new Error("no")));
+  const semaphore = new WeightedSemaphore(10);
+  const failing = semaphore.run(10, 2, () => Promise.reject(new Error("no")));
   await expect(failing).rejects.toThrow("no");
   await failing.catch(() => undefined);
-  expect(budget.used).toBe(0);
+  expect(semaphore.used).toBe(0);
 });

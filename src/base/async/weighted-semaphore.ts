@@ -1,7 +1,7 @@
 import { AbortedError } from "../errors.ts";
 import { whenAborted } from "./race.ts";
 
-/** Gives an acquired amount back to its `Budget`. Calling it again does nothing. */
+/** Gives an acquired amount back to its `WeightedSemaphore`. Calling it again does nothing. */
 export type Release = () => void;
 
 interface Waiter {
@@ -11,7 +11,7 @@ interface Waiter {
 }
 
 /** A weighted semaphore, typically of bytes. Waiters are served by priority, then in order of arrival. */
-export class Budget {
+export class WeightedSemaphore {
   readonly #waiters: Waiter[] = [];
   readonly #total: number;
   readonly #maxShare: number;

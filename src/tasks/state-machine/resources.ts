@@ -117,7 +117,7 @@ export class Resources {
 }
 
 /** Limits the bytes of the inputs of all admitted jobs. An object counts once, however many jobs read it. */
-export class ByteBudget {
+export class InputBytes {
   readonly #objects = new Map<string, { readonly bytes: number; readers: number }>();
   /** The admitted jobs that have inputs. */
   readonly holders = new Set<Job>();
