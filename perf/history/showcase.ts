@@ -86,6 +86,7 @@ function frames(runtime: "Bun" | "Node.js"): Selection[] {
   );
   const large = { bench: "hand-off:6MiB-large-heap", what: `get, 6 MiB, large heap, ${runtime}` };
   const loop = { bench: "put-loop", what: `put of 8 MiB with using, ${runtime}` };
+  const passed = { bench: "pass-refs", what: `pool.run(f, store.put(frame)), 1 MiB, ${runtime}` };
   return [
     ...handOffs,
     { ...large, label: "Frames of 6 MiB with `get`, and 500,000 records in each heap", peer: "a ring" },
@@ -94,6 +95,8 @@ function frames(runtime: "Bun" | "Node.js"): Selection[] {
     { ...large, label: "Their full collections", what: `${large.what}: full` },
     { ...loop, label: "A loop of `using ref = store.put(frame)`, 8 MiB each", peer: "put and free" },
     { ...loop, label: "Memory that it touches", what: `${loop.what}: memory` },
+    { ...passed, label: "A loop of `pool.run(f, store.put(frame))`, 1 MiB each", peer: "pool.run" },
+    { ...passed, label: "Memory that it touches", what: `${passed.what}: memory` },
   ];
 }
 
@@ -106,13 +109,14 @@ function everyday(runtime: "Bun" | "Node.js"): Selection[] {
     peer,
   });
   const isHeadline = runtime === "Bun";
+  const change = row("Change one of 500,000 records", "everyday:update", "update one of 500,000 records", "lmdb");
+  const hit = row("Cache hit, one of 50,000 records", "everyday:read", "cache.get of one of 50,000 records", "lmdb");
+  const withRedis = (selection: Selection) => (runtime === "Bun" ? [{ ...selection, peer: "Redis" }] : []);
   return [
-    row("Change one of 500,000 records", "everyday:update", "update one of 500,000 records", "lmdb"),
-    {
-      ...row("Cache hit, one of 50,000 records", "everyday:read", "cache.get of one of 50,000 records", "lmdb"),
-      isHeadline,
-      isInReadme: true,
-    },
+    change,
+    ...withRedis(change),
+    { ...hit, isHeadline, isInReadme: true },
+    ...withRedis(hit),
     {
       ...row("Cache hit, a page of 50 records", "everyday:read", "cache.get of a page of 50 records", "lmdb"),
       isHeadline,
@@ -166,6 +170,12 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
     { label: "Recover 1,000,000 objects after a crash", bench: "recovery", what: "recovery of 1,000,000" },
   ],
   "Streams of frames": frames("Bun"),
+  "A crowded store": [
+    ["A message to a process that reads 10,000 channels", "message to a reader", "a reader"],
+    ["A message to a process that reads 10,000 channels", "the same", "Redis"],
+    ["An actor call beside 20,000 pending gets", "actor call, beside 20,000 pending gets", "an empty"],
+    ["A frame of 1 MiB by `get`, beside a million objects", "frame by get", "an empty"],
+  ].map(([label, what, peer]) => ({ label: label!, bench: "crowded:bun", what: what!, peer })),
   "Live data": [
     {
       label: "Longest event loop pause of a reader, with updates of a value of 100 KiB",
@@ -257,6 +267,10 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       what: "null task in a server's",
       peer: "an embedded",
     },
+    ...[
+      ["A task and one that takes its result", "pool.get(g.submit(f.submit())), Bun"],
+      ["Each link of a chain of 1,000 tasks", "each link of a chain of 1,000, Bun"],
+    ].map(([label, what]) => ({ label: label!, bench: "tasks-dependent", what: what!, peer: "pool." })),
     { label: "CPU per call, 1 ms apart", bench: "tasks-calls", what: "CPU per call", peer: "polling" },
     { label: "Actor calls, one at a time", bench: "tasks-calls", what: "actor call, one", peer: "one Worker" },
     { label: "Send 100 MB to a task and back", bench: "tasks-array", what: "task that returns", peer: "postMessage" },

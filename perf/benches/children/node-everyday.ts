@@ -1,4 +1,7 @@
-/** Runs on Bun and on Node.js. Times one kind of work on ordinary records, which the argument names, and its peer. */
+/**
+ * Runs on Bun and on Node.js. Times one kind of work on ordinary records, which the first argument names, and its peers.
+ * On Bun, the second argument may be the URL of a Redis server.
+ */
 import { deepStrictEqual } from "node:assert";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
@@ -31,6 +34,8 @@ const PAGE_SIZE = 50;
 /** Enough for every round to include merges of layers. */
 const UPDATES_PER_ROUND = 2000;
 
+const REDIS = "Redis, with JSON";
+
 const path = join(directory, `everyday-${process.pid}`);
 const random = randomFrom(2);
 
@@ -46,6 +51,18 @@ async function lmdbOf(entries: readonly [string, unknown][]) {
       for (const suffix of ["", "-lock"]) rmSync(`${path}.lmdb${suffix}`, { force: true });
     },
   };
+}
+
+/** Returns a client of the Redis server, if there is one, which has the entries as JSON. */
+async function redisOf(entries: readonly [string, unknown][]) {
+  const url = process.argv[3];
+  if (url === undefined) return undefined;
+  const client = new Bun.RedisClient(url);
+  for (let at = 0; at < entries.length; at += 1000) {
+    const pairs = entries.slice(at, at + 1000).flatMap(([key, value]) => [key, JSON.stringify(value)]);
+    await client.send("MSET", pairs);
+  }
+  return { client, [Symbol.dispose]: () => client.close() };
 }
 
 /** Runs each kind of work once per round, in random order. Returns the milliseconds that each reports. */
@@ -66,23 +83,29 @@ async function update(): Promise<Timing[]> {
   const store = newStore({ capacity: "512MiB" });
   store.put(SharedMap.from(entries), { name: "users", pin: "name" })[Symbol.dispose]();
   await using lmdb = await lmdbOf(entries);
-  const writing = (write: (key: string, user: User) => void) => async () => {
-    const start = performance.now();
-    for (let i = 1; i <= UPDATES_PER_ROUND; i++) {
-      const [key, user] = entries[Math.floor(random() * MAP_SIZE)]!;
-      write(key, { ...user, score: random() * 1000 });
-      // As in a server, finalizers get to run.
-      if (i % 100 === 0) await setImmediate();
-    }
-    return ((performance.now() - start) * 1000) / UPDATES_PER_ROUND;
-  };
-  const us = await alternate(times(30), {
+  using redis = await redisOf(entries);
+  const writing =
+    (write: (key: string, user: User) => unknown, isAsync = false) =>
+    async () => {
+      const start = performance.now();
+      for (let i = 1; i <= UPDATES_PER_ROUND; i++) {
+        const [key, user] = entries[Math.floor(random() * MAP_SIZE)]!;
+        const written = write(key, { ...user, score: random() * 1000 });
+        if (isAsync) await written;
+        // As in a server, finalizers get to run.
+        if (i % 100 === 0) await setImmediate();
+      }
+      return ((performance.now() - start) * 1000) / UPDATES_PER_ROUND;
+    };
+  const { own, ...peers } = await alternate<string>(times(30), {
     own: writing((key, user) => store.update<SharedMap<string, User>>("users", old => old!.with([[key, user]]))),
-    other: writing((key, user) => lmdb.db.putSync(key, user)),
+    lmdb: writing((key, user) => lmdb.db.putSync(key, user)),
+    ...(redis && { [REDIS]: writing((key, user) => redis.client.set(key, JSON.stringify(user)), true) }),
   });
   deepStrictEqual(store.getSync<SharedMap>("users").size, MAP_SIZE);
   destroyStore(store);
-  return [{ what: "update one of 500,000 records", unit: "µs", peer: "lmdb", ...us }];
+  const what = "update one of 500,000 records";
+  return Object.entries(peers).map(([peer, other]) => ({ what, unit: "µs", peer, own: own!, other }));
 }
 
 async function read(): Promise<Timing[]> {
@@ -94,6 +117,7 @@ async function read(): Promise<Timing[]> {
   const all = [...entries, ...pages];
   using cache = Cache.open(`everyday-${process.pid}`, { directory, capacity: "128MiB", ttl: "1h" });
   await using lmdb = await lmdbOf(all);
+  using redis = await redisOf(all);
   for (const [key, value] of all) cache.set(key, value);
   for (const [key, value] of all) deepStrictEqual(cache.get(key), value);
 
@@ -117,8 +141,13 @@ async function read(): Promise<Timing[]> {
       count => {
         for (let i = 0; i < count; i++, next = (next + 1) % keys.length) do_not_optimize(table.get(keys[next]!));
       };
-    const ns = await inRounds({ own: batchOf(cache), other: batchOf(lmdb.db) });
-    timings.push({ what, unit: "ns", peer: "lmdb", ...ns });
+    const fromRedis: Batch = async count => {
+      for (let i = 0; i < count; i++, next = (next + 1) % keys.length)
+        do_not_optimize(JSON.parse((await redis!.client.get(keys[next]!))!));
+    };
+    const batches = { own: batchOf(cache), lmdb: batchOf(lmdb.db), ...(redis && { [REDIS]: fromRedis }) };
+    const { own, ...peers } = await inRounds<string>(batches);
+    for (const [peer, other] of Object.entries(peers)) timings.push({ what, unit: "ns", peer, own: own!, other });
   }
 
   const page = pages[0]![1];
