@@ -781,8 +781,8 @@ export interface OpenOptions {
   lockTimeoutMs?: Duration;
   /**
    * How long a synchronous put may block for space, in milliseconds or as a string like `"1s"`. Default: 100, or up to
-   * 3,000 while other processes collect old versions or dropped refs. With 0, a put never waits for them, even to reuse
-   * their pages.
+   * 3,000 while other processes garbage collect old versions or dropped refs. With 0, a put never waits for them,
+   * even to reuse their pages.
    */
   fullTimeout?: Duration;
   /** @deprecated Use `fullTimeout`. */
@@ -1516,7 +1516,7 @@ export interface StoreStats {
   forcedCollections: number;
   /** Their total duration, in milliseconds. */
   forcedCollectionMs: number;
-  /** The same for collections of the young generation, which take about a millisecond each. */
+  /** The same for garbage collections of the young generation, which take about a millisecond each. */
   forcedYoungCollections: number;
   /** Their total duration, in milliseconds. */
   forcedYoungCollectionMs: number;

@@ -122,7 +122,7 @@ export declare function load<T>(
  * resolves. Its directory is created if necessary. If the file is being loaded, the save waits for that.
  *
  * A previous file with pinned data that this store has not loaded is kept under another name, with a warning, until you
- * delete it. So is the last one from before the store lost data.
+ * delete it. If objects of the store have been damaged or lost since the previous save, that file is kept too.
  *
  * @param source A namespace stands for its whole cache.
  * @throws (rejects) SaveFileError if the file cannot be written, or holds data that this store has yet to load;

@@ -27,6 +27,8 @@ const VARIABLES: Readonly<Record<string, string | null>> = {
   PLASMID_TEST_TIMEOUTS: null,
 };
 
+const COMMON_OPTIONS: readonly string[] = ["capacity", "lifetime", "directory", "mustExist", "spill", "imports"];
+
 const EXAMPLE = `stores = ["main"]
 capacity = "8GiB"
 spill = ["/var/lib/plasmid/spill"]
@@ -38,13 +40,17 @@ export function configurationPage(entries: readonly DeclaredEntry[]): string {
   const { nodes } = entries
     .flatMap(({ declarations }) => publicSymbols(declarations))
     .find(({ name }) => name === "OpenOptions")!;
+  const options = nodes.flatMap(membersOf);
   const variables = Object.entries(VARIABLES).flatMap(([name, text]) => (text === null ? [] : [[code(name), text]]));
   const reloadable = SETTINGS.filter(({ reloads }) => reloads).map(({ name }) => code(name));
   return page("the docstrings and scripts/api/configuration.ts", [
     "# Configuration",
     "## Store options",
     ...paragraphs(docstringOf(nodes).text),
-    ...propertyTable(nodes.flatMap(membersOf)),
+    "Most programs need no more than these:",
+    ...propertyTable(COMMON_OPTIONS.map(common => options.find(({ name }) => name === common)!)),
+    "### Other store options",
+    ...propertyTable(options.filter(({ name }) => !COMMON_OPTIONS.includes(name))),
     "The options of all other calls are in the [API reference](api/README.md).",
     "## Environment variables",
     table(["variable", "meaning"], variables),

@@ -85,8 +85,8 @@ export interface OpenOptions {
   lockTimeoutMs?: Duration;
   /**
    * How long a synchronous put may block for space, in milliseconds or as a string like `"1s"`. Default: 100, or up to
-   * 3,000 while other processes collect old versions or dropped refs. With 0, a put never waits for them, even to reuse
-   * their pages.
+   * 3,000 while other processes garbage collect old versions or dropped refs. With 0, a put never waits for them,
+   * even to reuse their pages.
    */
   fullTimeout?: Duration;
   /** @deprecated Use `fullTimeout`. */

@@ -43,7 +43,7 @@ export interface StoreStats {
   forcedCollections: number;
   /** Their total duration, in milliseconds. */
   forcedCollectionMs: number;
-  /** The same for collections of the young generation, which take about a millisecond each. */
+  /** The same for garbage collections of the young generation, which take about a millisecond each. */
   forcedYoungCollections: number;
   /** Their total duration, in milliseconds. */
   forcedYoungCollectionMs: number;
