@@ -44,6 +44,15 @@ describe("this repository", () => {
     });
   }
 
+  test("no tier of src/README.md imports from a later one, except to load collections on demand", () => {
+    const rows = readFileSync(join(root, "src", "README.md"), "utf8").match(/^\| \w.*`.*$/gm)!;
+    const tierOf = (path: string) => rows.findIndex(row => row.includes(`\`${path.replace(/[/.].*/, "")}\``));
+    const sources = typeScriptSources(join(root, "src"));
+    expect(sources.filter(({ path }) => tierOf(path) < 0)).toEqual([]);
+    const climbing = sources.filter(({ path, uses }) => uses.some(use => tierOf(use.path) > tierOf(path)));
+    expect(climbing.map(({ path }) => path).sort()).toEqual(["object/object-codec.ts", "store/write/part-writer.ts"]);
+  });
+
   test("code that also runs on Node.js uses Bun only through src/runtime", () => {
     const onlyOnBun = new Bun.Glob("{capture,cluster,code-cache,server}/**");
     // The command line uses these files of the server and the cluster.
