@@ -94,6 +94,13 @@ test("a long chain is taken back once another job has to wait", () => {
   expect(isRecalled()).toBe(true);
 });
 
+test("a chain is not taken back for its own remaining jobs", () => {
+  const { emit, dispatch, chain } = openPool();
+  chain(1200);
+  dispatch();
+  expect(emit({ type: "tick" }).map(({ type }) => type)).not.toContain("recall");
+});
+
 test("a job does not queue behind a producer that is blocked, or that may be killed", () => {
   for (const isBlocked of [true, false]) {
     const { emit, dispatch, submit, workerOf } = openPool();

@@ -15,7 +15,7 @@ export function tick(state: State): void {
     // Workers are sent short tasks in advance. If one turns out to be slow, reassign those queued behind it.
     const isSlow = worker.hasQueue && state.now - worker.since >= WORKER_POLL_MS;
     // A long chain was queued while the pool had nothing else to do.
-    const isInTheWay = worker.active > MAX_AHEAD && (state.ready.size > 0 || worker.phase !== "ready");
+    const isInTheWay = worker.active > MAX_AHEAD && (hasUnrelatedJobs(state) || worker.phase !== "ready");
     if (isSlow || isInTheWay) recallQueued(state, worker);
     if (worker.killAt <= state.now) stop(state, worker, "kill");
     else if (worker.phase === "condemned") watchCondemned(state, worker);
@@ -23,6 +23,13 @@ export function tick(state: State): void {
   }
   stopIdle(state);
   if (!state.hasReportedStall) checkStall(state);
+}
+
+// Whether a ready job is next in its queue, and does not just continue a chain.
+function hasUnrelatedJobs({ ready }: State): boolean {
+  return ready.levels.some(
+    ({ plain, special }) => special.size > 0 || plain.values().some(({ first }) => first!.predecessor === 0),
+  );
 }
 
 function isWorthInspecting({ cpus, state }: Job): boolean {
