@@ -112,7 +112,7 @@ export interface Attachment {
   readonly gc: Pick<Governor, "mode" | "onRequest" | "collectAll">;
   readonly waits: Pick<WaitQueue, "poll" | "pollingOption" | "usesPoller">;
   readonly pendingReads: Pick<PendingReads, "beforeBlocking">;
-  readonly reclaimer: Pick<SpaceReclaimer, "progress" | "overflow">;
+  readonly reclaimer: Pick<SpaceReclaimer, "progress" | "overflow" | "reuse">;
   readonly spilled: Pick<SpilledObjects, "copyWhenFull" | "readsFromDisk">;
   clusterNames: ClusterNames | undefined;
   staysOpen: boolean;

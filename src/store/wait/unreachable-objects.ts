@@ -53,6 +53,16 @@ export class UnreachableObjects {
     this.#addedBytes += bytes;
   }
 
+  /**
+   * Keeps all processes from removing unshared objects, until the returned function is called. It subscribes to no kind of
+   * event, which has that effect because events pass ids on. If no subscription is left, the store has subscribers already.
+   */
+  suspend(): () => void {
+    const { core, at } = this.#segment;
+    const number = this.#segment.checkLock(core.plasmid_subscribe(at, 0, 0));
+    return () => void (number >= 0 && core.plasmid_unsubscribe(at, number));
+  }
+
   /** Removes the unreachable objects if they exceed the budget, and a write of `bytes` would take new pages. */
   removeBefore(bytes: number): void {
     if (this.#addedBytes === 0) return;

@@ -147,8 +147,8 @@ export class TaskHost {
   /** Tracks the unfinished jobs while `stop` waits for them. */
   #draining: WaitGroup | undefined;
   #blockedWatch: Timeout | undefined;
-  /** See `#retainObjects`. */
-  #subscription: AsyncDisposable | undefined;
+  /** See `#suspendReuse`. */
+  #resumeReuse: (() => void) | undefined;
 
   constructor(store: GatedStore, options: HostOptions) {
     const { workers, directory, inlineStore, served, node, code = false, forwardsLines = false } = options;
@@ -174,7 +174,7 @@ export class TaskHost {
       inlineStore,
       onOutput: options.onOutput,
       keepAlive: options.keepAlive,
-      onEarlierRelease: options.isLocal && (() => this.#retainObjects()),
+      onEarlierRelease: options.isLocal && (() => this.#suspendReuse()),
       code: served,
       get program() {
         return served?.program;
@@ -375,18 +375,14 @@ export class TaskHost {
     this.scheduler.emit({ type: "clear" });
     // The stop hooks of actors and workers run at the same time, so that their limits don't add up.
     await this.actorRegistry.endAll(() => this.scheduler.close(), actorGraceMs);
-    await this.#subscription?.[Symbol.asyncDispose]();
+    if (!this.#store.closed) this.#resumeReuse?.();
+    this.#resumeReuse = undefined;
   }
 
-  // A process of an earlier release may pass on an id without recording that. A store with a subscriber removes no
-  // unshared object, because events pass ids on too. A store that has no room for another one has subscribers already.
-  #retainObjects(): void {
+  // A process of an earlier release may pass on an id without recording that, so no object counts as unreachable any more.
+  #suspendReuse(): void {
     this.#gate.run(store => {
-      try {
-        if (!store.closed) this.#subscription ??= store.subscribe({ kinds: [] });
-      } catch (error) {
-        if (error instanceof LockTimeoutError) throw error;
-      }
+      if (!store.closed) this.#resumeReuse ??= attachmentOf(store).reclaimer.reuse.unreachable.suspend();
     });
   }
 
