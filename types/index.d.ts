@@ -764,7 +764,7 @@ export interface OpenOptions {
    * container volume), stores go into a per-user subdirectory.
    */
   directory?: string;
-  /** `"explicit"` (default): until `Store.destroy`. `"last-close"`: until its last process exits. */
+  /** `"explicit"` (default): until `Store.destroy`. `"last-close"`: until its last process closes it or exits. */
   lifetime?: "explicit" | "last-close";
   /**
    * Eviction policy for unreferenced objects. `"sieve"` (default) approximates LRU, and reads take no lock. `"lru"` is
