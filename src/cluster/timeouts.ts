@@ -220,7 +220,7 @@ export const OFFER_TTL_MS = 2000;
 /** A job may move to another node once it has waited this long, and a worker there has been idle this long. */
 export const OFFER_DELAY_MS = 10;
 
-/** A node that is busy with its own clients' tasks still bids on an offer that has been pending for this long. */
+/** A node that is busy with its own clients' tasks still bids on an offer that has been open for this long. */
 export const BUSY_NODE_TURN_MS = 50;
 
 /** A prefetched task goes back to its owner if it has not started after this long. */

@@ -247,7 +247,8 @@ export class Governor {
     // Mode "never" still allows a young GC for revoked views. For an in-process store, only a full GC releases them.
     const { host } = this.#segment.core;
     const needsFull = this.mode === "never" && host !== undefined;
-    // An in-process store tracks its buffers with WeakRefs. A loop of puts that never yields has read its views through some.
+    // What a WeakRef has returned stays alive until the turn ends, and a loop of puts may never end its turn. Views are
+    // read through WeakRefs, and so are the buffers of an in-process store.
     if (host !== undefined || (cause === "refs" && GUARDS_IO)) releaseKeptObjects();
     this.#last[generation] = collect(needsFull ? "full" : generation, cause);
     host?.releaseCollected();

@@ -9,7 +9,7 @@ export const STALL_POLL_MS = 1000;
 /** How long a client may keep sending the body of a rejected request. */
 export const BODY_DISCARD_TIMEOUT_MS = 30_000;
 
-/** How long a large request body waits for its share of the memory limit. */
+/** How long a large request body waits for its share of the memory for request bodies. */
 export const BODY_MEMORY_TIMEOUT_MS = 30_000;
 
 /** How long a GET waits for an object from another node, unless the request sets `?wait`. */

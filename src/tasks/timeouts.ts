@@ -159,7 +159,7 @@ export const MEMORY_SAMPLE_INTERVAL_MS = 100;
 /** How often a busy actor checks for messages between calls, because a message may cancel the next call. */
 export const ACTOR_MESSAGE_POLL_MS = 2;
 
-/** How often a client that holds calls back checks whether other callers have left it more room. */
+/** How often a client that defers calls checks whether other callers have left it more room. */
 export const DEFERRED_CALL_POLL_MS = 100;
 
 /** The window of calls sent ahead to a remote actor grows while replies arrive within this time, and halves if not. */

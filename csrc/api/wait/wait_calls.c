@@ -129,7 +129,7 @@ static int32_t watch(plasmid_store *store, const target *what) {
  * 60 us. adapt_spin sets the duration: twice the previous wait if that took up to 10 ms, or else half the previous
  * duration. */
 static bool spin(const pm_client *client, const uint32_t *wake, uint32_t seen, uint64_t from, uint64_t left) {
-	uint64_t budget = pm_load_relaxed(&client->spin_ns), end = from + (budget < left ? budget : left);
+	uint64_t spin_ns = pm_load_relaxed(&client->spin_ns), end = from + (spin_ns < left ? spin_ns : left);
 	for (uint64_t now = from; now < end; now = pm_monotonic_ns()) {
 		if (pm_load_relaxed(wake) != seen)
 			return true;
@@ -142,8 +142,8 @@ static bool spin(const pm_client *client, const uint32_t *wake, uint32_t seen, u
 }
 
 static void adapt_spin(pm_client *client, uint64_t waited_ns) {
-	uint64_t budget = waited_ns <= MAX_SPIN_NS / 2 ? 2 * waited_ns : pm_load_relaxed(&client->spin_ns) / 2;
-	pm_store_relaxed(&client->spin_ns, budget < MIN_SPIN_NS ? MIN_SPIN_NS : (uint32_t)budget);
+	uint64_t spin_ns = waited_ns <= MAX_SPIN_NS / 2 ? 2 * waited_ns : pm_load_relaxed(&client->spin_ns) / 2;
+	pm_store_relaxed(&client->spin_ns, spin_ns < MIN_SPIN_NS ? MIN_SPIN_NS : (uint32_t)spin_ns);
 }
 
 /* Returns true if a garbage collection was requested that this store's thread has not run yet. Requests are tracked per

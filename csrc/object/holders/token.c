@@ -286,9 +286,9 @@ static uint32_t end_released(pm_client *client, uint32_t token) {
 	return ended;
 }
 
-uint32_t pm_drain_released(pm_client *client, uint32_t budget) {
+uint32_t pm_drain_released(pm_client *client, uint32_t limit) {
 	uint32_t done = 0, ahead = prefetch_first(client);
-	while (done < budget) {
+	while (done < limit) {
 		if (client->tokens.draining == 0) {
 			if (pm_load_relaxed(&client->tokens.released) == 0)
 				break;

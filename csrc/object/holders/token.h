@@ -63,9 +63,9 @@ static inline void pm_token_released(pm_client *client, uint32_t token) {
 	pm_token_push_released(client, token, pm_token_at(client, token));
 }
 
-/* Ends and recycles released tokens until none are left or `budget` handles, leases and drafts have been dropped (a
+/* Ends and recycles released tokens until none are left or `limit` handles, leases and drafts have been dropped (a
  * token may hold several handles). Returns the number dropped. */
-uint32_t pm_drain_released(pm_client *client, uint32_t budget);
+uint32_t pm_drain_released(pm_client *client, uint32_t limit);
 
 /* A pm_release_function that drains a single token. `token` points to the token's number. */
 int32_t pm_token_release(pm_client *client, const void *token);

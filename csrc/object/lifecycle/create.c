@@ -378,12 +378,12 @@ int32_t pm_create_promised(pm_client *client, const plasmid_item *item, const pm
 
 /* ---- the seal -------------------------------------------------------------------------------------- */
 
-/* Retains up to `budget` more of the draft's contained refs. Returns 1 if all are now retained, 0 if another call is
+/* Retains up to `limit` more of the draft's contained refs. Returns 1 if all are now retained, 0 if another call is
  * needed, or an error. */
-static int32_t retain_some(pm_client *client, uint32_t slot, uint32_t budget) {
+static int32_t retain_some(pm_client *client, uint32_t slot, uint32_t limit) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	pm_reference *references = (pm_reference *)pm_trailer(client, entry);
-	while (entry->linked < entry->references && budget-- > 0) {
+	while (entry->linked < entry->references && limit-- > 0) {
 		pm_reference *reference = &references[entry->linked];
 		uint32_t target, hint = reference->slot & ~PLASMID_SLOT_MAY_BE_DEAD;
 		int32_t r = pm_locate_retainable(client, hint, reference->id, &target);

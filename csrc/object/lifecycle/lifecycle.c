@@ -149,16 +149,16 @@ void pm_update_retention(pm_client *client, uint32_t slot) {
 	}
 }
 
-bool pm_release_children(pm_client *client, uint32_t budget) {
+bool pm_release_children(pm_client *client, uint32_t limit) {
 	pm_superblock *super = client->super;
-	while (super->drop_head != 0 && budget > 0) {
+	while (super->drop_head != 0 && limit > 0) {
 		uint32_t slot = super->drop_head;
 		pm_entry *entry = pm_entry_linked(client, slot);
 		PM_VERIFY(entry->in_drop && entry->linked <= entry->references);
 		const pm_reference *references = (const pm_reference *)pm_trailer(client, entry);
-		while (entry->linked > 0 && budget > 0) {
+		while (entry->linked > 0 && limit > 0) {
 			const pm_reference *reference = &references[--entry->linked];
-			budget--;
+			limit--;
 			uint32_t target = pm_reference_slot(client, reference);
 			if (target == 0 || pm_entry_at(client, target)->contained == 0)
 				continue;

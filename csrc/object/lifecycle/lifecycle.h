@@ -57,8 +57,8 @@ bool pm_preallocation_revoke(pm_client *client, uint32_t slot);
 /* Frees the entries that any client has preallocated for future puts. Returns false if there were none. */
 bool pm_preallocations_revoke_all(pm_client *client);
 
-/* Releases up to `budget` contained refs of removed containers. Returns true if some are left. */
-bool pm_release_children(pm_client *client, uint32_t budget);
+/* Releases up to `limit` contained refs of removed containers. Returns true if some are left. */
+bool pm_release_children(pm_client *client, uint32_t limit);
 
 /* Releases the extent of an object that is FREED or GONE, after its last views moved to private memory. */
 void pm_release_extent(pm_client *client, uint32_t slot);

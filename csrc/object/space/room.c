@@ -16,7 +16,7 @@
 #define ORDERED_TIMES 2u    /* an allocation evicts up to this many times its size in the policy's order, */
 #define ORDERED_SHARE 64u   /* but at most this part of the heap */
 #define MAX_TIMES 4u        /* with an object that makes room by itself, it may evict this many times its size, */
-#define SMALL_BUDGET 16384u /* or this many bytes */
+#define SMALL_LIMIT 16384u  /* or this many bytes */
 #define ORDERED_PER_CALL 4u /* the caller yields the lock every few calls */
 #define LOOK_AHEAD 64u      /* objects, but at most this part of all that are evictable: */
 #define LOOK_AHEAD_SHARE 4u
@@ -83,10 +83,10 @@ static bool is_unrestricted(const pm_client *client, const pm_room *room) {
 }
 
 /* Returns true if the allocation may evict this object too. `is_last` means that it makes room. */
-static bool is_within_budget(const pm_client *client, const pm_room *room, uint32_t slot, bool is_last) {
+static bool is_within_limit(const pm_client *client, const pm_room *room, uint32_t slot, bool is_last) {
 	const uint64_t evicted = (uint64_t)room->evicted + pm_entry_at(client, slot)->granules, wanted = room->granules;
 	if (is_last)
-		return evicted <= MAX_TIMES * wanted || pm_to_bytes(client, evicted) <= SMALL_BUDGET;
+		return evicted <= MAX_TIMES * wanted || pm_to_bytes(client, evicted) <= SMALL_LIMIT;
 	return evicted <= ORDERED_TIMES * wanted && evicted <= pm_heap_granules(client) / ORDERED_SHARE;
 }
 
@@ -98,7 +98,7 @@ static uint32_t look_ahead(pm_client *client, const pm_room *room) {
 	for (uint32_t slot = 0, i = 0; i < count; i++) {
 		slot = pm_eviction_after(client, slot);
 		if (pm_load_relaxed(&pm_entry_linked(client, slot)->evictable) == PM_EVICTABLE && suffices(client, room, slot) &&
-		    is_within_budget(client, room, slot, true) && !pm_name_awaited(client, slot))
+		    is_within_limit(client, room, slot, true) && !pm_name_awaited(client, slot))
 			return slot;
 	}
 	return 0;
@@ -119,14 +119,14 @@ static int32_t search_harder(pm_client *client, pm_region_search *search, bool *
 	return r == 0 && !pm_region_found(search) && search->has_containers ? pm_containers_evict(client, search, locked) : r;
 }
 
-/* Evicts the policy's next victims. Returns false if the next one exceeds the budget, or if the allocation is not yet
- * known to be possible; only in the second case is *victim left nonzero. The budget does not apply to the first victim,
+/* Evicts the policy's next victims. Returns false if the next one exceeds the limit, or if the allocation is not yet
+ * known to be possible; only in the second case is *victim left nonzero. The limit does not apply to the first victim,
  * or a large one could block the policy forever. */
 static bool evict_in_order(pm_client *client, pm_room *room, uint32_t *victim) {
 	for (uint32_t count = 1; (*victim = pm_evict_next(client)) != 0; count++) {
 		const pm_entry *entry = pm_entry_at(client, *victim);
 		const bool is_last = suffices(client, room, *victim) && is_unrestricted(client, room);
-		if (room->evicted != 0 && !is_within_budget(client, room, *victim, is_last))
+		if (room->evicted != 0 && !is_within_limit(client, room, *victim, is_last))
 			break;
 		room->is_possible =
 				room->is_possible || is_last || (is_unrestricted(client, room) && begins_region(client, room, *victim));

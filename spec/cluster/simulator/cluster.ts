@@ -252,7 +252,7 @@ export class Cluster {
         ),
         groups: state.groups.size + state.surpluses.size + state.parked.size,
         lines: Number(!state.locating.isEmpty || !state.arriving.isEmpty),
-        offers: streams.posted.size + state.pendingOffers.size,
+        offers: streams.posted.size + state.openOffers.size,
         messages: Number(!isQuiet(state)),
         // A node that cannot be reached is pinged for as long as it is listed.
         timers: Number(state.tickAt < Infinity && this.nodes.every(({ setup }) => setup.defect === undefined)),

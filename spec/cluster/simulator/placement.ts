@@ -1,7 +1,7 @@
 /** Checks where tasks run and in which order, while the cluster has no fault to recover from. */
 
 import type { Requirements } from "../../../src/cluster/tasks/state-machine/events.ts";
-import { type PendingOffer, PLAIN_SURPLUS } from "../../../src/cluster/tasks/state-machine/state.ts";
+import { type OpenOffer, PLAIN_SURPLUS } from "../../../src/cluster/tasks/state-machine/state.ts";
 import {
   ARGUMENT_ARRIVAL_MS,
   BUSY_NODE_TURN_MS,
@@ -50,7 +50,7 @@ export function bestFor(task: Task, runs = task.runs, candidates = candidatesFor
 }
 
 /** Call it when a node bids for `room` tasks. It may exceed its means only for short tasks, or to give others a turn. */
-export function checkBid(server: Server, { offer, since }: PendingOffer, room: number): void {
+export function checkBid(server: Server, { offer, since }: OpenOffer, room: number): void {
   const { state, queue, node, now } = server;
   const fail = (why: string) => () => `greedy: ${node.id} bids for ${room} tasks of ${offer.owner}, although ${why}`;
   check(!queue.state.isDraining && queue.state.slots > 0, fail("it takes none"));

@@ -157,7 +157,7 @@ export class Queue {
       call.hasWaited ||= call.job !== undefined && call.job.state !== "fetching" && call.job.state !== "waiting";
     if (this.#takenBack.length > 0) checkTakenBack(server, this.#takenBack);
     for (const { bids } of this.state.bidding)
-      for (const { pending, room, since } of bids) if (since === server.now) checkBid(server, pending, room);
+      for (const { open, room, since } of bids) if (since === server.now) checkBid(server, open, room);
   }
 
   #checkOutdated(): void {

@@ -15,7 +15,7 @@ let slots = 0;
 let specialBelow = 0x3a;
 const ALL = 0x10000;
 
-/** Resets the limit of empty element slots for a message of this size. A nested decode may safely reset it. */
+/** Resets how many empty element slots a message of this size may still create. A nested decode may safely reset it. */
 export function allowSlots(bytes: number): void {
   slots = SPARE_SLOTS + bytes;
 }

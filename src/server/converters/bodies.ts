@@ -6,7 +6,7 @@ import type { Converted } from "./converter-messages.ts";
 const MAX_COPIED_BYTES = 128 * 2 ** 20;
 /** Limit on the total bytes of large request bodies buffered in memory. */
 const MAX_READ_BYTES = 256 * 2 ** 20;
-/** This many bodies always fit in a memory limit: even a huge body counts as only 1/MIN_BODIES of the limit. */
+/** This many bodies always fit: even a huge body counts as only 1/MIN_BODIES of the total. */
 const MIN_BODIES = 4;
 /** Maximum entries in the ETag cache. Kept low because a key includes the Accept header, which can be 16 KiB. */
 const MAX_TAGS = 1024;

@@ -71,7 +71,7 @@ async function sendReportText(call: ServerCall, build: Build<Uint8Array>): Promi
     const bytes = body.length > SMALL_BODY_BYTES ? body.length : 0;
     release = copies.tryTake(bytes);
     if (release === undefined) {
-      // Drop the body while waiting for the memory limit, so that it can be garbage collected. It is rebuilt below.
+      // Drop the body while waiting for memory, so that it can be garbage collected. It is rebuilt below.
       body = undefined;
       release = await copies.take(bytes, signal);
       body = await build(signal);

@@ -69,7 +69,7 @@ async function putOctets(
 }
 
 /**
- * Buffers a body of up to `max-body` bytes and stores it. A large body counts against the memory limit meanwhile, and
+ * Buffers a body of up to `max-body` bytes and stores it. A large body counts against the memory for request bodies meanwhile, and
  * is decoded by a converter, as is a small one that `isSlow`.
  * @throws HttpError
  */

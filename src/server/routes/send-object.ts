@@ -164,7 +164,7 @@ function sendNewBody(get: Get, { ref, lease }: Leased, body: Body, knownTag?: st
     const copies = pieces.filter(({ buffer }) => !leasedBuffers.has(buffer));
     // If the object is only on disk, its bytes were read into process memory, so count the whole body as copied.
     const copied = bytesIn(inspectorOf(store).objectInfo(ref)?.state === "spilled" ? pieces : copies);
-    // Small copies, such as a .npy header, don't count against the memory limit for responses.
+    // Small copies, such as a .npy header, don't count against the memory for responses.
     const bytes = copied > SMALL_BODY_BYTES ? copied : 0;
     const release = reserved === undefined ? bodies.copies.tryTake(bytes) : bodies.copies.exchange(reserved, bytes);
     if (release === undefined) return sendLater(get, bytes);
@@ -181,7 +181,7 @@ function sendNewBody(get: Get, { ref, lease }: Leased, body: Body, knownTag?: st
   }
 }
 
-/** Waits until `bytes` of the memory limit are free, then sends the object. Holds no body or lease meanwhile. */
+/** Waits until `bytes` of the memory for responses are free, then sends the object. Holds no body or lease meanwhile. */
 async function sendLater({ call, store, name }: Get, bytes: number): Promise<void> {
   const reserved = await call.context.bodies.copies.take(bytes, requestSignal(call));
   try {

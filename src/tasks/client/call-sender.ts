@@ -275,7 +275,9 @@ export class CallSender {
    */
   flush(actor?: ActorAddress): Promise<number> | undefined {
     const applies = (outbox: Outbox) =>
-      outbox.deferred.length > 0 && outbox.actor !== undefined && isSameActor(outbox.actor, actor ?? outbox.actor);
+      outbox.deferred.length > 0 &&
+      outbox.actor !== undefined &&
+      (actor === undefined || isSameActor(outbox.actor, actor));
     const outboxes = [...this.#outboxes.values().filter(applies)];
     const calls = outboxes.flatMap(({ deferred }) => deferred);
     for (const outbox of outboxes) void this.#hurry(outbox);

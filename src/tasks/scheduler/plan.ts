@@ -62,7 +62,7 @@ export class Plan {
   isStale = true;
   chargedBytes = 0;
   readonly #sizeOf: (task: string) => number;
-  /** The steps that have inputs or consumers. Others are independent, and are never postponed for the share. */
+  /** The steps that have inputs or consumers. Others are independent, and are never postponed. */
   #order: Step[] = [];
   /** Indexes into `#order`: the next step to admit, and the first unfinished consumer. */
   #cursor = 0;
@@ -109,7 +109,7 @@ export class Plan {
     return bytes;
   }
 
-  /** Computes the order, and holds all steps that have not started. */
+  /** Computes the order, and postpones all steps that have not started. */
   sort(): void {
     this.isStale = false;
     for (const step of this.steps) step.isReducing = this.#frees(step, 3 / 2);
@@ -128,7 +128,7 @@ export class Plan {
   /** Returns the steps that may run now, in order. */
   release({ share, window }: Limits): Step[] {
     const order = this.#order;
-    // All steps before the first consumer must run before any result is freed, so holding them would gain nothing.
+    // All steps before the first consumer must run before any result is freed, so postponing them would gain nothing.
     while (order[this.#head]?.inputs.length === 0) this.#head++;
     for (; this.#cursor < order.length; this.#cursor++) {
       const step = order[this.#cursor]!;

@@ -244,7 +244,7 @@ export class Scheduler {
 
   // The cluster uses the following methods, and `queue`, `submit` and `emit`, to move jobs between nodes.
 
-  /** Lets the jobs that need a lost object wait outside the limit on input bytes, which its recomputation may need. */
+  /** Lets the jobs that need a lost object wait without reserving their inputs, because its recomputation may need the room. */
   awaitLostInputs(isLost: (ref: ObjectRef) => boolean): void {
     const { throttled, bytes } = this.state;
     for (const job of [...throttled.plainJobs(), ...bytes.holders]) this.#inputs.checkForLosses(job, isLost);

@@ -29,7 +29,7 @@ export function dispatch(state: State, isUrgent = false): void {
     admitJob(state, state.firstThrottled);
     wanted = assign(state, isUrgent);
   }
-  // Dispatch again if an actor was placed: its inputs have left the limit on input bytes, and it may now hold slots or resources
+  // Dispatch again if an actor was placed: its inputs are no longer reserved, and it may now hold slots or resources
   // that the first throttled job needs.
   if (state.throttled.size > 0 && state.effects.some((effect, at) => at >= start && effect.type === "host"))
     dispatch(state, isUrgent);

@@ -163,7 +163,7 @@ function onLeft(state: State, { node }: EventOf<"left">): void {
   state.members.delete(node);
   if (dialog !== undefined && state.departed.add(node).size > MAX_DEPARTED_NODES)
     state.departed.delete(state.departed.values().next().value!);
-  for (const [key, { offer }] of state.pendingOffers) if (offer.owner === node) state.pendingOffers.delete(key);
+  for (const [key, { offer }] of state.openOffers) if (offer.owner === node) state.openOffers.delete(key);
   reroute(state);
 }
 

@@ -71,7 +71,7 @@ function streamsFor(state: State, group: Group, size: number): string[] {
 function sharedStreamOf(state: State, group: Group): string | undefined {
   const [name] = Object.keys(group.requirements.resources ?? {});
   const isPlain = group.name === PLAIN_SURPLUS;
-  // A reader that holds an offer too large for it stops reading that shared stream, so prefer the nodes' own streams.
+  // A reader stops reading a shared stream while an offer from it is too large for its room, so prefer the nodes' own streams.
   if (!isPlain && (name === undefined || group.nodes.length <= MAX_OFFERS)) return undefined;
   // If this node has the resource, it would read and repost its own offers in a loop. That is acceptable only for
   // surplus groups, whose offers are rate-limited.

@@ -4,7 +4,7 @@ import { isPlain, type Job } from "../../../tasks/state-machine/job.ts";
 import { TOLERANCE } from "../../../tasks/state-machine/resources.ts";
 import { ARGUMENT_ARRIVAL_MS, BUSY_NODE_TURN_MS, OFFER_DELAY_MS } from "../../timeouts.ts";
 import type { Guest, Requirements } from "./events.ts";
-import { isSurplus, type PendingOffer, type State } from "./state.ts";
+import { isSurplus, type OpenOffer, type State } from "./state.ts";
 
 /** The maximum number of tasks in one bid. */
 export const MAX_BID = 512;
@@ -59,7 +59,7 @@ export function isIdle({ idleSince, isHelping, now }: State): boolean {
 }
 
 /** The number of tasks to bid for. */
-export function roomFor(state: State, { offer, since }: PendingOffer): number {
+export function roomFor(state: State, { offer, since }: OpenOffer): number {
   // A throttled job shows that the limit on input bytes is used up.
   if (state.scheduler.firstThrottled !== undefined || state.slots === 0) return 0;
   const cpus = slotsOf(offer);
@@ -99,8 +99,7 @@ function prefetchRoom({ scheduler, lastGrantSize, guests }: State, offer: Requir
 function reserved({ bidding, now }: State, amountOf: (requirements: Requirements) => number): number {
   let sum = 0;
   for (const { bids } of bidding)
-    for (const { pending, room, since } of bids)
-      if (now - since < ARGUMENT_ARRIVAL_MS) sum += room * amountOf(pending.offer);
+    for (const { open, room, since } of bids) if (now - since < ARGUMENT_ARRIVAL_MS) sum += room * amountOf(open.offer);
   return sum;
 }
 

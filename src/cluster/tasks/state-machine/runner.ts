@@ -21,7 +21,7 @@ import {
   type Dialog,
   isSurplus,
   nodeStream,
-  type PendingOffer,
+  type OpenOffer,
   PLAIN_SURPLUS,
   resourceStream,
   type State,
@@ -37,8 +37,8 @@ export function onOffers(state: State, stream: string, offers: readonly Offer[])
     }
     const key = keyOf(offer);
     // The offer replaces one that has expired at its owner, and keeps that one's place in the order.
-    const since = state.pendingOffers.get(key)?.since ?? state.now;
-    state.pendingOffers.set(key, { stream, offer, since, expiresAt: state.now + 2 * OFFER_TTL_MS, isReported: false });
+    const since = state.openOffers.get(key)?.since ?? state.now;
+    state.openOffers.set(key, { stream, offer, since, expiresAt: state.now + 2 * OFFER_TTL_MS, isReported: false });
   }
 }
 
@@ -50,16 +50,16 @@ function keyOf({ owner, lane: group }: Offer): string {
 export function pull(state: State): void {
   if (state.isDraining || !state.isOnline) {
     // Decline offers from reads that began earlier. Otherwise no other node would get them until they expire.
-    for (const { offer, isReported } of state.pendingOffers.values())
+    for (const { offer, isReported } of state.openOffers.values())
       if (!isReported && state.members.has(offer.owner))
         send(state, dialogWith(state, offer.owner), { type: "claim", lane: offer.lane, offer: offer.id, room: 0 });
-    state.pendingOffers.clear();
+    state.openOffers.clear();
     return;
   }
   // A node whose own jobs wait for space makes no bids, and would only read the offers for those jobs.
   const hasRoom = freeSlots(state) > 0 && state.scheduler.firstThrottled === undefined;
   state.idleSince = hasRoom ? Math.min(state.idleSince, state.now) : Number.POSITIVE_INFINITY;
-  if (state.pendingOffers.size > 0) placeBids(state);
+  if (state.openOffers.size > 0) placeBids(state);
   // A node always reads its own stream, to tell the owners when it is busy.
   read(state, nodeStream(state.config.node));
   for (const name in state.resources)
@@ -70,36 +70,36 @@ export function pull(state: State): void {
 
 function placeBids(state: State): void {
   const rank = (offer: Offer) => Number(isSurplus(offer));
-  const sorted = [...state.pendingOffers].sort(
+  const sorted = [...state.openOffers].sort(
     ([, { offer: a }], [, { offer: b }]) => b.priority - a.priority || rank(a) - rank(b),
   );
-  for (const [key, pending] of sorted) {
-    const { owner, lane: group, id } = pending.offer;
+  for (const [key, open] of sorted) {
+    const { owner, lane: group, id } = open.offer;
     // An owner that is not listed has just joined, or has died.
     const isKnown = state.members.has(owner);
-    const room = isKnown ? roomFor(state, pending) : 0;
-    if (room > 0 || state.now >= pending.expiresAt) state.pendingOffers.delete(key);
+    const room = isKnown ? roomFor(state, open) : 0;
+    if (room > 0 || state.now >= open.expiresAt) state.openOffers.delete(key);
     // Don't report being busy while a recent bid is unanswered: the room that it reserves may turn out to be free.
     const isWaiting = state.dialogs.get(owner)?.bids.some(({ since }) => since > state.now - OFFER_TTL_MS);
-    if (room === 0 && (pending.isReported || !isKnown || isWaiting)) continue;
-    pending.isReported = true;
+    if (room === 0 && (open.isReported || !isKnown || isWaiting)) continue;
+    open.isReported = true;
     const dialog = dialogWith(state, owner);
-    const isCrowdedOut = state.scheduler.isCrowdedOut(pending.offer);
+    const isCrowdedOut = state.scheduler.isCrowdedOut(open.offer);
     send(state, dialog, { type: "claim", lane: group, offer: id, room, ...(isCrowdedOut && { isCrowdedOut }) });
     if (room === 0) continue;
-    dialog.bids.push({ pending, room, since: state.now });
+    dialog.bids.push({ open, room, since: state.now });
     state.bidding.add(dialog);
-    state.isHelping = isSurplus(pending.offer);
+    state.isHelping = isSurplus(open.offer);
   }
-  if (state.pendingOffers.size > 0) state.wakeIn(OFFER_DELAY_MS);
+  if (state.openOffers.size > 0) state.wakeIn(OFFER_DELAY_MS);
 }
 
 function read(state: State, stream: string): void {
   if (state.reading.has(stream)) return;
   const isShared = stream !== nodeStream(state.config.node);
-  // The next offer could replace a pending one, whose owner would then wait for it to expire.
-  const isFromStream = (pending: PendingOffer) => pending.stream === stream && state.members.has(pending.offer.owner);
-  if (isShared && state.pendingOffers.values().some(isFromStream)) return;
+  // The next offer could replace an open one, whose owner would then wait for it to expire.
+  const isFromStream = (open: OpenOffer) => open.stream === stream && state.members.has(open.offer.owner);
+  if (isShared && state.openOffers.values().some(isFromStream)) return;
   state.reading.add(stream);
   state.effects.push({ type: "read", stream });
 }
@@ -109,7 +109,7 @@ export function onGrant(state: State, dialog: Dialog, { grants }: MessageOf<"gra
   const isFilled = bid?.room === grants.length;
   state.lastGrantSize = isFilled ? grants.length : 0;
   // The group probably has more, so the next bid does not wait for an offer through Redis.
-  if (isFilled) state.pendingOffers.getOrInsert(keyOf(bid.pending.offer), { ...bid.pending, since: state.now });
+  if (isFilled) state.openOffers.getOrInsert(keyOf(bid.open.offer), { ...bid.open, since: state.now });
   if (dialog.bids.length === 0) state.bidding.delete(dialog);
   if (state.isDraining) {
     const numbers = grants.map(({ number }) => number);
@@ -245,7 +245,7 @@ export function giveBackSurplus(state: State): void {
     giveBack(state, surplus, "unstarted");
     state.lastGrantSize = 0;
     // Reset the age of this owner's offers, so that idle nodes can bid for the returned tasks before this one does.
-    for (const pending of state.pendingOffers.values()) if (pending.offer.owner === node) pending.since = state.now;
+    for (const open of state.openOffers.values()) if (open.offer.owner === node) open.since = state.now;
   }
 }
 

@@ -97,7 +97,7 @@ export class Group {
 }
 
 /** An offer that this node has read, and will bid on when it has room. */
-export interface PendingOffer {
+export interface OpenOffer {
   readonly stream: string;
   readonly offer: Offer;
   since: number;
@@ -130,7 +130,7 @@ export class Dialog {
   readonly guests = new Map<number, Guest>();
   readonly clients = new Map<number, GuestClient>();
   /** The unanswered bids, oldest first. */
-  readonly bids: { readonly pending: PendingOffer; readonly room: number; readonly since: number }[] = [];
+  readonly bids: { readonly open: OpenOffer; readonly room: number; readonly since: number }[] = [];
 
   constructor(
     readonly node: string,
@@ -180,7 +180,7 @@ export class State {
   /** The streams with a read in progress. */
   readonly reading = new Set<string>();
   /** By owner and group. */
-  readonly pendingOffers = new Map<string, PendingOffer>();
+  readonly openOffers = new Map<string, OpenOffer>();
   /** The dialogs with unanswered bids. */
   readonly bidding = new Set<Dialog>();
   readonly guests = new Set<Guest>();
