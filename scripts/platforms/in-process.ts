@@ -209,7 +209,7 @@ const TESTS_ON_NODE: ExceptedTests = {
   "spec/store/write/drafts.spec.ts": [[DRAFT_COPY, "while zlib reads it"]],
   "spec/store/space/full.spec.ts": [[ONLY_FULL, "needs a full collection only occasionally"]],
   "spec/store/read/released-views.spec.ts": [
-    [ONLY_FULL, "need no full collection", "garbage views of many objects are collected"],
+    [ONLY_FULL, "need no full collection", "gets that had to wait", "garbage views of many objects are collected"],
     [OTHERS, "another process gets the memory"],
   ],
   "spec/store/wait/wait.spec.ts": [["its fake core needs the addon to watch a socket", "without a working socket"]],

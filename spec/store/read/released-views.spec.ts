@@ -6,6 +6,7 @@ import { decode, Encoder, registerSerializer } from "../../../src/codec/index.ts
 import { SharedMap } from "../../../src/collections/index.ts";
 import { FreedError, RetiredError, type Store } from "../../../src/index.ts";
 import { collectYoung } from "../../../src/runtime/collector/collector.ts";
+import { nextTurn } from "../../../src/runtime/time/clock.ts";
 import { Tensor } from "../../../src/tensor/index.ts";
 import { putFiller } from "../../support/filler.ts";
 import { until } from "../../support/until.ts";
@@ -306,3 +307,17 @@ if (!ON_BUN)
       expect(store.peek(store.put(filled(1, 8 * MIB)))![0]).toBe(1);
     });
   });
+
+test("a young collection releases the values of gets that had to wait", async () => {
+  const store = freshStore({ capacity: "16MiB" });
+  const getLater = async (name: string) => {
+    const value = store.get<Uint8Array>(name);
+    store.put(filled(1), { name })[Symbol.dispose]();
+    return (await value).length;
+  };
+  for (let i = 0; i < 40; i++) expect(await getLater(`${i}`)).toBe(LARGE);
+  await nextTurn();
+  collectYoung();
+  // A collection of the engine may have promoted a few.
+  expect(leasedCount(store)).toBeLessThan(20);
+});

@@ -144,8 +144,9 @@ export class WaitQueue implements WakeHandler {
       const endWait = beginWait();
       let timer: Timeout | undefined;
       let forgetSignal: (() => void) | undefined;
-      const settle = (error: unknown) => {
+      const settle = (error: unknown, isTimeout = false) => {
         if (!this.#pending.delete(wait)) return;
+        if (error === undefined && !isTimeout) this.#countArrival();
         wait.end();
         if (waker !== undefined) remove(waker, wait);
         endWait();
@@ -155,16 +156,22 @@ export class WaitQueue implements WakeHandler {
         if (error === undefined) resolve();
         else reject(error);
       };
-      wait.finish = error => {
-        if (error === undefined) this.#countArrival();
-        settle(error);
-      };
+      // Don't assign a function literal here. V8 allocates those in the old generation, where one would retain the wait's
+      // result until a full garbage collection.
+      wait.finish = settle;
       waker?.watchers.push(wait);
       this.#pending.add(wait);
       this.#expectReply(wait);
       if (signal) forgetSignal = whenAborted(signal, () => settle(aborted(signal, this.#store)));
       if (timeoutMs <= MAX_TIMER_MS)
-        timer = startUserTimeout(() => settle(withBriefLockWaits(() => outcome(onTimeout))), timeoutMs);
+        timer = startUserTimeout(
+          () =>
+            settle(
+              withBriefLockWaits(() => outcome(onTimeout)),
+              true,
+            ),
+          timeoutMs,
+        );
     });
   }
 
