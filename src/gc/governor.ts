@@ -125,6 +125,13 @@ export class Governor {
     core.plasmid_collection_asked(at);
   }
 
+  /** Suggests a young collection to all other threads and processes. */
+  hintOthers(): void {
+    const { core, at } = this.#segment;
+    core.plasmid_hint_collection(at);
+    core.plasmid_collection_asked(at);
+  }
+
   /** Asks all processes of the store for a collection, including this one. */
   collectAll(): void {
     this.#segment.core.plasmid_request_collection(this.#segment.at);

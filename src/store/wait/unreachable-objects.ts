@@ -68,7 +68,8 @@ export class UnreachableObjects {
     if (this.#addedBytes === 0) return;
     const { core, at, capacityMiB } = this.#segment;
     const held = this.#held;
-    const budget = Math.max(MIN_BUDGET, this.#gc.budget);
+    // Objects are first held by garbage and then unreachable, so each state gets half of the budget.
+    const budget = Math.max(MIN_BUDGET, this.#gc.budget / 2);
     held.budget = budget;
     held.capacity = capacityMiB * 2 ** 20;
     const garbage = this.#addedBytes + this.#unreachableBytes;
@@ -88,6 +89,8 @@ export class UnreachableObjects {
       return hasRun;
     };
     if (!collect("young")) return;
+    // The rest may be views in workers, which cannot tell that they are garbage until this process has dropped its refs.
+    if (held.bytes >= budget / GROWTH) this.#gc.hintOthers();
     if (collect("full")) held.full = held.bytes;
     held.young = held.bytes;
   }
