@@ -62,10 +62,29 @@ test.each([0.001, 0.5, 1, 2, 5000])("the chart's bars stay inside it if every sp
     return { ...row, limit, measured: exactly(median), ratio: exactly(times) };
   });
   const chart = speedChartOf({ ...run, rows });
-  const bars = [...chart.matchAll(/<rect class="(faster|slower)" x="(\d+)" y="\d+" width="(\d+)"/g)];
-  expect(bars).toHaveLength(headlineRows(run.rows).length);
-  for (const [, side, x, width] of bars) {
-    expect(side).toBe(times >= 1 ? "faster" : "slower");
+  const bars = [...chart.matchAll(/<rect class="(?:faster|slower|other)" x="(\d+)" y="\d+" width="(\d+)"/g)];
+  expect(bars).toHaveLength(3 * headlineRows(run.rows).length);
+  for (const [i, [, x, width]] of bars.entries()) {
+    // Each job's first bar is Plasmid's, and a shorter bar is faster.
+    if (i % 3 > 0) expect(Math.sign(Number(width) - Number(bars[i - (i % 3)]![2]))).toBe(Math.sign(times - 1));
     expect(Number(x) + Number(width)).toBeLessThan(Number(/width="(\d+)"/.exec(chart)![1]));
   }
+});
+
+test("every published ratio is within 10% of the two numbers beside it", () => {
+  const page = readFileSync(join(root, "docs/reference/benchmarks.md"), "utf8");
+  const numberOf = (cell: string) => {
+    const [, digits, unit] = /([\d,.]+) ?(\S*)/.exec(cell)!;
+    return Number(digits!.replaceAll(",", "")) * (unit === "ms" ? 1000 : 1);
+  };
+  let own = "";
+  const errors = page.split("\n").flatMap(line => {
+    const [, , measured, peer, verdict] = line.split("|").map(cell => cell.trim());
+    own = measured || own;
+    if (!peer?.includes(": ") || !verdict?.includes("×")) return [];
+    const ratio = numberOf(own) / numberOf(peer.split(": ").at(-1)!);
+    return Math.abs(Math.max(ratio, 1 / ratio) / numberOf(verdict) - 1);
+  });
+  expect(errors.length).toBeGreaterThan(30);
+  expect(Math.max(...errors)).toBeLessThan(0.1);
 });

@@ -1,5 +1,6 @@
 /** Draws the README's SVG bar charts. */
-import { captionOf, factorText, pagesText, peerName, shownSpeedUp } from "./figures.ts";
+import { directionOf } from "../run/speed-up.ts";
+import { factorText, medianText, peerName, shownSpeedUp } from "./figures.ts";
 import type { Recording } from "./recording.ts";
 import { headlineRows, memoryRows } from "./showcase.ts";
 
@@ -7,10 +8,11 @@ const WIDTH = 760;
 const MARGIN = 20;
 const HEADER_HEIGHT = 48;
 const FOOTER_HEIGHT = 40;
-const ROW_HEIGHT = 44;
-const BAR_HEIGHT = 20;
-/** The horizontal range of the bars. It leaves room for a value on either side. */
-const BARS = { from: 390, to: 640 };
+const ROW_HEIGHT = 21;
+/** A job has a heading and three bars. */
+const JOB_HEIGHT = 4 * ROW_HEIGHT + 12;
+/** The left edge of the bars, and the width of each job's longest. That leaves room for a value and a verdict. */
+const BARS = { from: 216, width: 294 };
 /** The memory chart shows what one reader needs, repeated for this many. */
 const PROCESSES = 4;
 const MEMORY_ROW_HEIGHT = 24;
@@ -19,44 +21,60 @@ const MEMORY_BARS = { without: 100, with: 450, width: 240 };
 
 // The chart has its own background, because the page's theme may differ from the scheme that an image sees.
 const STYLE = `text { font: 14px system-ui, -apple-system, "Segoe UI", Helvetica, Arial, sans-serif; fill: #1f2328 }
-.bold { font-weight: 600 } .note { font-size: 12px; fill: #59636e } line { stroke: #818b98 }
-.card { fill: #ffffff; stroke: #d1d9e0 } .faster { fill: #0969da } .slower { fill: #bc4c00 }
+.bold { font-weight: 600 } .note { font-size: 12px; fill: #59636e }
+.card { fill: #ffffff; stroke: #d1d9e0 } .faster { fill: #0969da } .slower { fill: #bc4c00 } .other { fill: #818b98 }
 @media (prefers-color-scheme: dark) {
   text { fill: #f0f6fc } .note { fill: #9198a1 }
   .card { fill: #0d1117; stroke: #3d444d } .faster { fill: #4493f8 } .slower { fill: #f0883e }
 }`;
 
-/** Returns a chart with one bar per headline: its speed-up, on a logarithmic scale. @throws if the run lacks one */
-export function speedChartOf(recording: Recording): string {
-  const results = headlineRows(recording.rows).map(([selection, row]) => ({
-    label: selection.label.replaceAll("`", ""),
-    peer: peerName(selection, row) + pagesText(selection),
-    times: shownSpeedUp(row),
-  }));
-  const logs = results.map(({ times }) => Math.log(times));
-  const [min, max] = [Math.min(0, ...logs), Math.max(Math.LN2, ...logs)];
-  const xOf = (times: number) =>
-    Math.round(BARS.from + ((Math.log(times) - min) / (max - min)) * (BARS.to - BARS.from));
-  const axis = xOf(1);
-  const bottom = HEADER_HEIGHT + results.length * ROW_HEIGHT;
-
-  const bars = results.flatMap(({ label, peer, times }, i) => {
-    const middle = HEADER_HEIGHT + (i + 0.5) * ROW_HEIGHT;
-    const end = xOf(times);
-    const isFaster = times >= 1;
-    return [
-      text(MARGIN, middle - 3, label),
-      text(MARGIN, middle + 13, `vs. ${peer}`, 'class="note"'),
-      `<rect class="${isFaster ? "faster" : "slower"}" x="${Math.min(axis, end)}" y="${middle - BAR_HEIGHT / 2}" width="${Math.abs(end - axis)}" height="${BAR_HEIGHT}"/>`,
-      text(end + (isFaster ? 8 : -8), middle + 5, factorText(times), `text-anchor="${isFaster ? "start" : "end"}"`),
+/** Returns a chart of the time that each job takes with Plasmid and with two peers. @throws if the run lacks a result */
+export function speedChartOf({ rows, machine, bun }: Recording): string {
+  const jobs = headlineRows(rows).map((results, job) => {
+    const top = HEADER_HEIGHT + 12 + job * JOB_HEIGHT;
+    const [selection, first] = results[0]!;
+    const bars = [
+      { kind: "faster", label: "Plasmid", sample: first.measured, verdict: "" },
+      ...results.map(([selection, row], i) => ({
+        kind: i === 0 ? "slower" : "other",
+        label: peerName(selection, row),
+        sample: row.limit!.measured,
+        verdict: verdictOf(shownSpeedUp(row)),
+      })),
     ];
+    const times = bars.map(({ sample }) => (directionOf(first) === "more" ? 1 / sample.median : sample.median));
+    const lines = bars.flatMap(({ kind, label, sample, verdict }, i) => {
+      const y = top + (i + 1) * ROW_HEIGHT;
+      const width = Math.max(2, Math.round((times[i]! / Math.max(...times)) * BARS.width));
+      return [
+        text(MARGIN + 12, y + 14, label),
+        `<rect class="${kind}" x="${BARS.from}" y="${y + 2}" width="${width}" height="15"/>`,
+        text(BARS.from + width + 8, y + 14, medianText(selection, sample, first.unit)),
+        ...(verdict ? [text(WIDTH - MARGIN, y + 14, verdict, 'class="note" text-anchor="end"')] : []),
+      ];
+    });
+    return [text(MARGIN, top + 14, selection.label, 'class="bold"'), ...lines];
   });
-  const title = "Plasmid's speed relative to the alternatives";
-  return card(title, bottom, `Logarithmic scale. ${captionOf(recording)}`, [
-    text(MARGIN, 30, title, 'class="bold"'),
-    ...bars,
-    `<line x1="${axis}" y1="${HEADER_HEIGHT}" x2="${axis}" y2="${bottom}"/>`,
+  const title = "Plasmid gains on large values and on reads, not on small messages or updates";
+  const legend = [
+    ["faster", "Plasmid", MARGIN],
+    ["slower", "What people use today", 110],
+    ["other", "The best alternative", 290],
+  ] as const;
+  const note = `Median times; shorter is better, and each job has its own scale. Bun ${bun} on ${machine.split(",")[0]}.`;
+  return card(title, HEADER_HEIGHT + jobs.length * JOB_HEIGHT, note, [
+    text(MARGIN, 28, title, 'class="bold"'),
+    ...legend.flatMap(([kind, label, x]) => [
+      `<circle class="${kind}" cx="${x + 5}" cy="44" r="5"/>`,
+      text(x + 15, 48, label, 'class="note"'),
+    ]),
+    ...jobs.flat(),
   ]);
+}
+
+function verdictOf(times: number): string {
+  const verdict = factorText(times);
+  return verdict === factorText(1) ? verdict : `Plasmid is ${verdict}`;
 }
 
 /** Returns a chart of each process's memory with a Map of its own, and with a SharedMap. @throws if the run lacks it */

@@ -27,7 +27,7 @@ export function headlinesOf(recording: Recording): string {
   const cells = readmeRows(recording.rows).map(([selection, row]) => [
     labelOf(selection),
     medianText(selection, row.measured, row.unit),
-    baselineText(selection, row),
+    baselineText(selection, row, medianText),
   ]);
   return `${table(["Operation", "Plasmid", "Compared with"], cells)}\n\n${captionOf(recording)}`;
 }
@@ -51,13 +51,13 @@ export function withFigures(page: string, figures: string): string {
 }
 
 /** Names the machine of the headline results. */
-export function captionOf({ machine, bun, versions }: Recording): string {
+function captionOf({ machine, bun, versions }: Recording): string {
   const node = `Node.js ${versions?.["Node.js"] ?? ""}`.trim();
   return `Medians on ${machine.split(",")[0]}, with Bun ${bun} or, where marked, ${node}.`;
 }
 
 /** Returns a suffix that says whether the pages were warm, if that matters for the row. */
-export function pagesText({ pages }: Selection): string {
+function pagesText({ pages }: Selection): string {
   return pages === undefined ? "" : ` (${pages} pages)`;
 }
 
@@ -77,10 +77,19 @@ export function factorText(times: number, [better, same, worse] = ["faster", "sa
   return `${factor.toLocaleString("en", { minimumFractionDigits: factor < 10 ? 1 : 0 })}× ${times > 1 ? better : worse}`;
 }
 
-/** The median of the rounds' ratios and the ratio of the two medians disagree only if the difference is noise. */
+/**
+ * Returns the ratio of the two medians, so that it agrees with the numbers beside it. Returns 1 if the difference may be
+ * noise: one median is within the other's spread, or the ratios of the rounds point the other way.
+ */
 export function shownSpeedUp(row: Row): number {
+  const [own, peer] = [row.measured, row.limit!.measured];
   const [ofRounds, ofMedians] = [speedUp(row)!, speedUp({ ...row, ratio: undefined })!];
-  return ofRounds > 1 === ofMedians > 1 ? ofRounds : 1;
+  const isNoise = isWithin(own.median, peer) || isWithin(peer.median, own) || ofRounds > 1 !== ofMedians > 1;
+  return isNoise ? 1 : ofMedians;
+}
+
+function isWithin(value: number, { low, high }: Sample): boolean {
+  return value >= low && value <= high;
 }
 
 function verdictText(row: Row): string {
@@ -92,8 +101,9 @@ function resultTable(rows: readonly RecordedRow[], selections: readonly Selectio
   const cells = selections.flatMap(selection => {
     const row = findRow(rows, selection);
     if (row === undefined) return [];
-    const comparison = selection.peer === undefined ? ["", ""] : [baselineText(selection, row), verdictText(row)];
-    const own = textOf(...inShownUnit(selection, row.measured, row.unit));
+    const comparison =
+      selection.peer === undefined ? ["", ""] : [baselineText(selection, row, spreadText), verdictText(row)];
+    const own = spreadText(selection, row.measured, row.unit);
     return [[labelOf(selection), own, ...comparison, `\`${row.bench}\``, costsText(row.calls?.own)]];
   });
   // A further baseline of the same result shows only its comparison.
@@ -115,7 +125,7 @@ function codecTable(rows: readonly RecordedRow[]): string {
       `${label}, ${direction}`,
       ...CODEC_PEERS.map(peer => {
         const row = own.find(({ what, limit }) => limit?.what === peer && what.endsWith(`, ${direction}`));
-        return row?.ratio === undefined ? "n/a" : factorText(row.ratio.median);
+        return row?.ratio === undefined ? "n/a" : factorText(shownSpeedUp(row));
       }),
       `\`${bench}\``,
     ]);
@@ -148,12 +158,16 @@ function revisionText({ revision, dirty, at }: Environment): string {
   return `commit ${revision.slice(0, 10)}${dirty ? " with uncommitted changes" : ""}, measured on ${at.slice(0, 10)}`;
 }
 
-function baselineText(selection: Selection, row: Row): string {
-  return `${peerName(selection, row)}: ${medianText(selection, row.limit!.measured, row.unit)}`;
+function baselineText(selection: Selection, row: Row, format: typeof medianText): string {
+  return `${peerName(selection, row)}: ${format(selection, row.limit!.measured, row.unit)}`;
 }
 
-function medianText(selection: Selection, sample: Sample, unit: string): string {
-  return textOf(...inShownUnit(selection, { ...sample, count: 1 }, unit));
+export function medianText(selection: Selection, sample: Sample, unit: string): string {
+  return spreadText(selection, { ...sample, count: 1 }, unit);
+}
+
+function spreadText(selection: Selection, sample: Sample, unit: string): string {
+  return textOf(...inShownUnit(selection, sample, unit));
 }
 
 /** Applies the selection's `inverse`. Times below a millisecond are shown in microseconds. */

@@ -14,8 +14,6 @@ export interface Selection {
   peerLabel?: string;
   /** Whether the memory was in use before, or this process touches it for the first time. */
   pages?: "warm" | "fresh";
-  /** Whether the README's chart shows it too. */
-  isHeadline?: boolean;
   /** Whether the README's table shows it too. */
   isInReadme?: boolean;
   /** Shows a rate as a time, or the reverse, so that all rows of one kind of operation have the same unit. */
@@ -37,7 +35,54 @@ const FRAME_RATE: Inverse = { unit: "/s", product: 2 ** 15 * 1000 };
 
 const IPC = "Bun's IPC";
 const MAPPED = "a mapped file";
+const WORKER = "Bun's Worker";
 const ON_NODE = "On Node.js";
+
+const ONE_TASK: Selection = {
+  label: "One empty task at a time, with `pool.run`",
+  bench: "tasks-calls",
+  what: "null task by pool.run, one",
+};
+
+/** A job of the README's chart, with two peers: what people use today, and the best alternative. */
+interface Headline extends Omit<Selection, "peer" | "peerLabel"> {
+  peers: readonly [today: [prefix: string, label: string], best: [prefix: string, label: string]];
+}
+
+const IPC_AND_FILE: Headline["peers"] = [
+  [IPC, "IPC"],
+  [MAPPED, "A mapped file"],
+];
+const REDIS_AND_LMDB: Headline["peers"] = [
+  ["Redis", "Redis"],
+  ["lmdb", "lmdb"],
+];
+
+const HEADLINES: readonly Headline[] = [
+  { label: "Send 64 MiB to another process", bench: "peers", what: "64 MiB", peers: IPC_AND_FILE },
+  {
+    label: "Read one of 50,000 cached records",
+    bench: "everyday:read",
+    what: "cache.get of one of 50,000 records, Bun",
+    peers: REDIS_AND_LMDB,
+  },
+  {
+    ...ONE_TASK,
+    label: "Run an empty task",
+    inverse: PER_CALL,
+    peers: [
+      [WORKER, "A Worker's postMessage"],
+      ["piscina", "piscina"],
+    ],
+  },
+  { label: "Send 1 KiB to another process", bench: "peers", what: "1 KiB", peers: IPC_AND_FILE },
+  {
+    label: "Change one of 500,000 records",
+    bench: "everyday:update",
+    what: "update one of 500,000 records, Bun",
+    peers: REDIS_AND_LMDB,
+  },
+];
 
 /** Selects the rows of new stores and new processes. */
 function firstUse(runtime: "Bun" | "Node.js"): Selection[] {
@@ -53,23 +98,20 @@ function firstUse(runtime: "Bun" | "Node.js"): Selection[] {
   const isInReadme = runtime === "Bun";
   const reads = "get and 100,000 random reads";
   return [
-    row("Get 256 MiB in huge pages, read 100,000 values", "read", reads, { isHeadline: true, isInReadme }),
-    row("The same without huge pages", "read", `without huge pages, ${reads}`, {
-      isHeadline: isInReadme,
-      isInReadme,
-    }),
+    row("Get 256 MiB in huge pages, read 100,000 values", "read", reads, { isInReadme }),
+    row("The same without huge pages", "read", `without huge pages, ${reads}`, { isInReadme }),
     row("Read 5 million more in huge pages", "read", "5 million more random reads", { pages: "warm" }),
     pageTables,
-    row("Get and sum 256 MiB", "read", "get and sum 256 MiB", { isHeadline: runtime === "Bun" }),
+    row("Get and sum 256 MiB", "read", "get and sum 256 MiB"),
     row("Put 256 MiB", "read", "the first put of 256 MiB"),
-    row("256 puts of 1 MiB", "write", "256 puts of 1 MiB", { isHeadline: true }),
+    row("256 puts of 1 MiB", "write", "256 puts of 1 MiB"),
     row("Allocate, fill and seal 256 MiB", "write", "allocate, fill and seal 256 MiB"),
     row("Frames of 64 KiB through a channel", "stream", "2 GiB in frames of 64 KiB", { inverse: FRAME_RATE }),
   ];
 }
 
-function send(size: string, peer: string, isHeadline = false): Selection {
-  return { label: `Send ${size} to another process`, bench: "peers", what: size, peer, pages: "warm", isHeadline };
+function send(size: string, peer: string): Selection {
+  return { label: `Send ${size} to another process`, bench: "peers", what: size, peer, pages: "warm" };
 }
 
 /** Selects the rows of streams of frames. */
@@ -92,7 +134,7 @@ function frames(runtime: "Bun" | "Node.js"): Selection[] {
     { ...large, label: "Frames of 6 MiB with `get`, and 500,000 records in each heap", peer: "a ring" },
     { ...large, label: "Their 99th percentile per round", what: `${large.what}: 99th`, peer: "a ring" },
     { ...large, label: "Memory that they touch", what: `${large.what}: memory` },
-    { ...large, label: "Their full collections", what: `${large.what}: full` },
+    { ...large, label: "Their full garbage collections", what: `${large.what}: full` },
     { ...loop, label: "A loop of `using ref = store.put(frame)`, 8 MiB each", peer: "put and free" },
     { ...loop, label: "Memory that it touches", what: `${loop.what}: memory` },
     { ...passed, label: "A loop of `pool.run(f, store.put(frame))`, 1 MiB each", peer: "pool.run" },
@@ -108,19 +150,15 @@ function everyday(runtime: "Bun" | "Node.js"): Selection[] {
     what: `${what}, ${runtime}`,
     peer,
   });
-  const isHeadline = runtime === "Bun";
   const change = row("Change one of 500,000 records", "everyday:update", "update one of 500,000 records", "lmdb");
   const hit = row("Cache hit, one of 50,000 records", "everyday:read", "cache.get of one of 50,000 records", "lmdb");
   const withRedis = (selection: Selection) => (runtime === "Bun" ? [{ ...selection, peer: "Redis" }] : []);
   return [
     change,
     ...withRedis(change),
-    { ...hit, isHeadline, isInReadme: true },
+    hit,
     ...withRedis(hit),
-    {
-      ...row("Cache hit, a page of 50 records", "everyday:read", "cache.get of a page of 50 records", "lmdb"),
-      isHeadline,
-    },
+    row("Cache hit, a page of 50 records", "everyday:read", "cache.get of a page of 50 records", "lmdb"),
     row("Encode a page of 50 records", "everyday:read", "encode a page of 50 records", "msgpackr, records"),
     row("Load a cache of 500,000 records", "restart", "load a cache of 500,000 records", "Redis"),
     row("Save a cache of 500,000 records", "restart", "save a cache of 500,000 records", "Redis"),
@@ -146,10 +184,8 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       pages: "warm",
       inverse: PER_256_MIB,
     },
-    send("64 MiB", MAPPED, true),
-    ...[IPC, "Redis", "LMDB"].map(peer => send("64 MiB", peer)),
-    send("1 KiB", MAPPED, true),
-    ...[IPC, "Redis"].map(peer => send("1 KiB", peer)),
+    ...[MAPPED, IPC, "Redis", "LMDB"].map(peer => send("64 MiB", peer)),
+    ...[MAPPED, IPC, "Redis"].map(peer => send("1 KiB", peer)),
     { label: "Send 1 KiB in quick succession", bench: "peers", what: "messages of 1 KiB", peer: IPC },
     { label: "Peek at a small object", bench: "peek", what: "peek of 10 bytes: an object", inverse: PER_CALL },
     { label: "Put a number", bench: "put-small", what: "put(0)", inverse: PER_CALL },
@@ -161,7 +197,6 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       bench: "collection-updates",
       what: "change and publish",
       peer: "lmdb",
-      isHeadline: true,
     },
     ...everyday("Bun"),
     { label: "Import 20 MB of CSV (CPU time)", bench: "csv", what: "import 20 MB", peer: "papaparse" },
@@ -195,7 +230,11 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       what: "versions in memory",
     },
     { label: "The same without `unsafeReuse`", bench: "pauses", what: "the same without unsafeReuse" },
-    { label: "Its forced full collections, in 10 seconds", bench: "pauses", what: "its forced full collections" },
+    {
+      label: "Its forced full garbage collections, in 10 seconds",
+      bench: "pauses",
+      what: "its forced full collections",
+    },
     { label: "CPU per process of 128 idle followers", bench: "pauses", what: "CPU per process", peer: "8 followers" },
   ],
   "Caches, channels and locks": [
@@ -223,7 +262,14 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       peer: "Redis",
       inverse: PER_CALL,
     },
-    { label: "Rate limiter", bench: "patterns-sync", what: "rate limiter", peer: "Redis", inverse: PER_CALL },
+    {
+      label: "Rate limiter",
+      bench: "patterns-sync",
+      what: "rate limiter",
+      peer: "Redis",
+      inverse: PER_CALL,
+      isInReadme: true,
+    },
   ],
   "Tasks and actors": [
     {
@@ -231,35 +277,19 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       bench: "tasks-calls",
       what: "null task by pool.run, many",
       peer: "piscina",
-      isHeadline: true,
     },
     {
       label: "5,000 empty tasks at once",
       bench: "tasks-calls",
       what: "null task by pool.run, many",
       peer: "Bun's Worker",
-      isHeadline: true,
     },
-    {
-      label: "One empty task at a time, with `pool.run`",
-      bench: "tasks-calls",
-      what: "null task by pool.run, one",
-      peer: "piscina",
-      isInReadme: true,
-      isHeadline: true,
-    },
-    {
-      label: "One empty task at a time, with `pool.run`",
-      bench: "tasks-calls",
-      what: "null task by pool.run, one",
-      peer: "BullMQ",
-    },
+    ...["piscina", WORKER, "BullMQ"].map(peer => ({ ...ONE_TASK, peer })),
     {
       label: "The same, with `submit` and `get`",
       bench: "tasks-calls",
       what: "null task, one at a time",
       peer: "piscina",
-      isHeadline: true,
     },
     {
       label: "`pool.run` through a server",
@@ -273,7 +303,13 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
     ].map(([label, what]) => ({ label: label!, bench: "tasks-dependent", what: what!, peer: "pool." })),
     { label: "CPU per call, 1 ms apart", bench: "tasks-calls", what: "CPU per call", peer: "polling" },
     { label: "Actor calls, one at a time", bench: "tasks-calls", what: "actor call, one", peer: "one Worker" },
-    { label: "Send 100 MB to a task and back", bench: "tasks-array", what: "task that returns", peer: "postMessage" },
+    {
+      label: "Send 100 MB to a task and back",
+      bench: "tasks-array",
+      what: "task that returns",
+      peer: "postMessage",
+      isInReadme: true,
+    },
     { label: "Start a pool and run one task", bench: "start-up", what: "from a process's start", peer: "piscina" },
     { label: "The same without the code cache", bench: "start-up", what: "a pool's first result", peer: "piscina" },
   ],
@@ -284,7 +320,6 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       bench: "node",
       what: "one record",
       peer: "lmdb",
-      isHeadline: true,
       isInReadme: true,
     },
     { label: "Private memory that reading them adds to a process", bench: "node", what: "private memory" },
@@ -376,11 +411,14 @@ export function memoryRows(rows: readonly RecordedRow[]): { reader: RecordedRow;
   };
 }
 
-/** The results of the README's chart. @throws if the run lacks one */
-export function headlineRows(rows: readonly RecordedRow[]): [Selection, RecordedRow][] {
-  return withoutHeadings()
-    .filter(({ isHeadline }) => isHeadline)
-    .map(selection => [selection, requireRow(rows, selection)]);
+/** The results of the README's chart: two for each job, which share Plasmid's measurement. @throws if the run lacks one */
+export function headlineRows(rows: readonly RecordedRow[]): [Selection, RecordedRow][][] {
+  return HEADLINES.map(({ peers, ...job }) =>
+    peers.map(([peer, peerLabel]) => {
+      const selection = { ...job, peer, peerLabel };
+      return [selection, requireRow(rows, selection)];
+    }),
+  );
 }
 
 /** The results of the README's table. Those that the run lacks are left out. */

@@ -75,6 +75,15 @@ describe("the documented results", () => {
     expect(figuresOf({ ...recording, rows: [{ ...selected[0]!, ratio: exactly(0.8) }] })).toContain("| same speed |");
   });
 
+  test("show the ratio of the medians, and claim no difference if one is within the other's spread", () => {
+    const verdictOf = (measured: RecordedRow["measured"]) => {
+      const rows = [{ ...selected[0]!, limit: { what: "LMDB", measured }, ratio: exactly(1.1) }];
+      return /([^|]+) \| `peers`/.exec(figuresOf({ ...recording, rows }))![1]!.trim();
+    };
+    const peers = [exactly(4000), exactly(2900), { median: 4000, low: 1900, high: 5000, count: 9 }];
+    expect(peers.map(verdictOf)).toEqual(["2.0× faster", "same speed", "same speed"]);
+  });
+
   test("show the costs of a call in tables that have any, but no floors or goals", () => {
     const more = { floor: 1.5, goal: "at least 3", calls: { own: { medianNs: 100, p99Ns: 900 }, peer: {} } };
     const text = figuresOf({ ...recording, rows: [{ ...selected[0]!, ...more }] });

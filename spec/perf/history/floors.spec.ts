@@ -56,6 +56,6 @@ describe("derived floors", () => {
 test("perf/floors.json names existing benchmarks, and covers the README's chart", () => {
   const floors = readFloors();
   expect(allBenches()).toEqual(expect.arrayContaining(floors.map(({ bench }) => bench)));
-  for (const [, headline] of headlineRows(publishedRun().rows))
+  for (const [, headline] of headlineRows(publishedRun().rows).flat())
     expect(withFloor(floors, headline).floor).toBeGreaterThan(0);
 });
