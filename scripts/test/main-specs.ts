@@ -8,7 +8,7 @@ import { join } from "node:path";
 const NAMES_BY_DIRECTORY: Readonly<Record<string, string>> = {
   ".": "child-code duration fingerprint hide-password loads start-up",
   arrow: "retire tables",
-  base: "advice backoff budget format identity race time-slice wait-group",
+  base: "advice backoff format identity race time-slice wait-group weighted-semaphore",
   cache: "cache compute expiry failures flights hot-keys keys update",
   capture: "cache compiled rewrite",
   channel: "channel dead-letters delays handover model model-deaths start-order stop threads",
