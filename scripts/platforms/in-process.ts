@@ -31,6 +31,7 @@ const FILES: ExceptedFiles = {
   "spec/store/space/gc-readers.spec.ts": OTHERS,
   "spec/store/read/guard.spec.ts": FAULTS,
   "spec/store/refs/hand-over.spec.ts": OTHERS,
+  "spec/store/space/idle-pages.spec.ts": "WebAssembly memory never shrinks",
   "spec/store/open/in-process.spec.ts": "it chooses the kind of store itself",
   "spec/store/follow/live-data-readers.spec.ts": OTHERS,
   "spec/store/model-deaths.spec.ts": OTHERS,

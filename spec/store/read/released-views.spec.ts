@@ -318,6 +318,8 @@ test("a young collection releases the values of gets that had to wait", async ()
   for (let i = 0; i < 40; i++) expect(await getLater(`${i}`)).toBe(LARGE);
   await nextTurn();
   collectYoung();
+  // An in-process store releases them in finalizers, which run later.
+  await Bun.sleep(20);
   // A collection of the engine may have promoted a few.
   expect(leasedCount(store)).toBeLessThan(20);
 });
