@@ -19,11 +19,8 @@ const laterGets = 9;
 /** Keeps the flights' arrays from being garbage collected until the main process has measured the worker's memory. */
 const held = new Set<Flights>();
 
-/**
- * Answers one question in a worker. `_before` is the previous task's result. It is passed only to make the tasks run
- * one at a time, so that they don't disturb each other's timings.
- */
-export const ask = task(import.meta, "ask", async (question: Question, _before?: Reader): Promise<Reader> => {
+/** Answers one question in a worker. */
+export const ask = task(import.meta, "ask", async (question: Question): Promise<Reader> => {
   const { store } = Pool.current;
   // Let the process that ran last finish compiling and collecting.
   await Bun.sleep(50);

@@ -36,14 +36,18 @@ export async function runDemo(progress: Progress, memory: string): Promise<Resul
   using store = Store.open(storeName, { directory, capacity });
 
   progress.step("starting a process that waits for the flights, and four workers");
-  await using pool = await Pool.open(storeName, { directory, workers: questionNames.length });
+  // One pool would give successive tasks to the same worker, but the demo needs a different process for each.
+  await using closing = new AsyncDisposableStack();
+  const pools = await Promise.all(
+    questionNames.map(async () => closing.use(await Pool.open(storeName, { directory, workers: 1 }))),
+  );
   const waiter = store.shared
     ? new Child("the waiting process", "waiter.ts", directory, `${tickCount}`)
     : new LocalPartner(port => waitForAll(directory, tickCount, port));
   const { openMs } = await waiter.next<OpenReport>();
   const published = await publishFlights(store, waiter, progress);
   progress.step("asking four workers");
-  const readers = await askAll(pool);
+  const readers = await askAll(pools);
   const answers = Object.fromEntries(readers.map(({ question, answer }) => [question, answer])) as unknown as Answers;
   progress.step("waking the waiting process repeatedly");
   const ticks = await measureWakeUps(store, waiter);
@@ -56,7 +60,7 @@ export async function runDemo(progress: Progress, memory: string): Promise<Resul
 
   const { about, expected, woken } = published;
   const members = store.shared ? measureMemory(waiter, readers, bytesOf(columns), largeBytes, progress) : [];
-  await Promise.all([waiter.release(), pool.close()]);
+  await Promise.all([waiter.release(), closing.disposeAsync()]);
   const processes = store.shared
     ? { members, ...(await runBaselines(store, flights, directory, progress)) }
     : undefined;
@@ -107,7 +111,7 @@ function measureMemory(
   return [
     memberOf("the producer", process.pid, columnBytes + largeBytes),
     memberOf("the waiting process", waiter.pid, columnBytes + largeBytes),
-    ...workersOf(readers).map(([pid, names]) => memberOf(`worker: ${names.join(", ")}`, pid, columnBytes)),
+    ...readers.map(({ question, pid }) => memberOf(`worker: ${question}`, pid, columnBytes)),
   ];
 }
 
@@ -163,17 +167,11 @@ async function publishFlights(store: Store, waiter: Partner, progress: Progress)
   };
 }
 
-/** Asks the questions one at a time, each on a different worker. */
-async function askAll(pool: Pool): Promise<Reader[]> {
-  const refs: ReturnType<typeof ask.submit>[] = [];
-  for (const question of questionNames) refs.push(ask.with({ pool }).submit(question, refs.at(-1)));
-  return await pool.store.get(refs);
-}
-
-/** Groups the answered questions by worker process. */
-function workersOf(readers: readonly Reader[]): [pid: number, questions: string[]][] {
-  const pids = [...new Set(readers.map(({ pid }) => pid))];
-  return pids.map(pid => [pid, readers.filter(reader => reader.pid === pid).map(({ question }) => question)]);
+/** Asks each pool one question. They run one at a time, so that they don't disturb each other's timings. */
+async function askAll(pools: readonly Pool[]): Promise<Reader[]> {
+  const readers: Reader[] = [];
+  for (const [index, question] of questionNames.entries()) readers.push(await pools[index]!.run(ask, question));
+  return readers;
 }
 
 /** Puts `tickCount` small objects that the waiter is waiting for, and returns each wake-up latency in ms. */
