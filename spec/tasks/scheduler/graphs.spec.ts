@@ -2,12 +2,12 @@ import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ObjectRef } from "../../../src/index.ts";
+import { attachmentOf } from "../../../src/store/access.ts";
 import { Pool, TaskCancelledError, TaskError, WorkerDiedError } from "../../../src/tasks/index.ts";
 import { cleanUpAfterEach, collected, directory } from "../../store/fresh.ts";
 import fc from "../../support/fast-check.ts";
 import { scaled } from "../../support/long.ts";
 import { temporaryFolder } from "../../support/program.ts";
-import * as tasks from "../defined.ts";
 import { graphs, type Outcome, outcomesOf, type Step } from "../graph.ts";
 import { counting, pair, simple, stream, total } from "../graph-tasks.ts";
 import { heldCount } from "../kept.ts";
@@ -84,9 +84,11 @@ test.each([
       checkRuns(file, outcomes);
     });
     await fc.assert(property, { numRuns: times, interruptAfterTimeLimit: 60_000 });
-    // Each worker drops its refs at a garbage collection.
-    for (let i = 0; i < workers * 4; i++) await pool.get(tasks.collect.submit());
-    await collected(() => heldCount(pool.store) < FEW, 200);
+    // Each worker drops its refs at a garbage collection. A task would not reach those that stood in for blocked ones.
+    await collected(() => {
+      attachmentOf(pool.store).gc.collectAll();
+      return heldCount(pool.store) < FEW;
+    }, 1000);
     expect(heldCount(pool.store)).toBeLessThan(FEW);
     pool.store.check();
   },

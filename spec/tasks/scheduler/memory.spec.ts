@@ -3,7 +3,7 @@ import { ownBytes } from "../../../scripts/support/own-bytes.ts";
 import { Pool } from "../../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory } from "../../store/fresh.ts";
 import { scaled } from "../../support/long.ts";
-import { add, Counter, collect, fail, pidOf } from "../defined.ts";
+import { add, busy, Counter, collect, fail } from "../defined.ts";
 
 cleanUpAfterEach();
 
@@ -17,7 +17,8 @@ test(`${TASKS} tasks do not increase the memory use of the program and its worke
   await using pool = await Pool.open("steady", { workers: 2, capacity: "64MiB", lifetime: "last-close", directory });
   await using counter = await Counter.create();
   const pids = new Set([process.pid]);
-  while (pids.size < 3) pids.add(await pool.get(pidOf.submit()));
+  // Successive tasks stay on one worker, so run two at a time.
+  while (pids.size < 3) for (const pid of await pool.store.get([busy.submit(50), busy.submit(50)])) pids.add(pid);
 
   const work = async (count: number) => {
     for (let done = 0; done < count; done += AT_ONCE) {
