@@ -54,7 +54,8 @@ export async function preparePlatform(name: TargetName): Promise<Platform> {
 function writeCompiler(zig: string, name: TargetName, directory: string): string {
   const path = join(directory, "cc");
   mkdirSync(directory, { recursive: true });
-  writeFileSync(path, `#!/bin/sh\nexec '${zig}' cc -target ${TARGETS[name]} "$@"\n`);
+  // With -O0, zig adds sanitizer checks, whose library is missing if the link step has another level.
+  writeFileSync(path, `#!/bin/sh\nexec '${zig}' cc -target ${TARGETS[name]} -fno-sanitize=undefined "$@"\n`);
   chmodSync(path, 0o755);
   return path;
 }

@@ -52,8 +52,9 @@ test("the first use of a package without a core compiles the core, even in two p
 
   // One build with the real flags is enough.
   const CC = join(folder.path, "unoptimized-cc");
-  writeFileSync(CC, '#!/bin/sh\nexec cc "$@" -O0\n', { mode: 0o700 });
-  const both = await Promise.all([run({ CC: "cc" }), run({ CC })]);
+  const compiler = process.env.CC || "cc";
+  writeFileSync(CC, `#!/bin/sh\nexec ${compiler} "$@" -O0\n`, { mode: 0o700 });
+  const both = await Promise.all([run({ CC: compiler }), run({ CC })]);
   for (const { stdout, lines } of both) {
     expect(stdout).toBe("[1,2]");
     const progress = expect.stringMatching(/^plasmid: compiling its core \(first use only\): \d+%$/);
