@@ -106,7 +106,7 @@ test("an idle thread releases a version that it has read, and one that it drops 
   expect(store.stats().used).toBeGreaterThan(9 * MIB);
   views.length = 0;
   await until(() => store.stats().used < MIB);
-}, 30_000);
+});
 
 test.skipIf(isSharedMemorySmall).each([20_000, MIB])(
   "a synchronous loop that drops refs to versions of %d bytes reuses their space",

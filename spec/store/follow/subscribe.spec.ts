@@ -209,7 +209,7 @@ test("existing and new objects are each reported exactly once while two processe
   }
   expect(store.stats().subscribers).toBe(0);
   store.check();
-}, 30_000);
+});
 
 test("a store with preallocated space reports events starting with the first put", async () => {
   const store = freshStore({ capacity: "64MiB" });
@@ -332,7 +332,7 @@ test("a killed writer causes neither false nor missing events", async () => {
   const sealed = [...store.objects()].filter(({ state }) => state === "sealed").map(({ ref }) => ref);
   expect([...there].sort()).toEqual(sealed.sort());
   store.check();
-}, 30_000);
+});
 
 test("an unreferenced subscription ends with the next collection", async () => {
   const store = freshStore();

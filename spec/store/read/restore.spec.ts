@@ -132,7 +132,7 @@ test("more concurrent gets than there are read requests return the right objects
   const list = await store.get(refs.slice(0, 30));
   expect(list.every((value, i) => value[9_999] === i * 1e6 + 9_999)).toBe(true);
   store.check();
-}, 30_000);
+});
 
 test("closing a store during gets from disk stops them, and leaves nothing leased", async () => {
   const { store } = spilling();

@@ -109,4 +109,4 @@ test("objects that a synchronous loop no longer refers to are freed during the l
   }
   expect(sum).toBe(Array.from({ length: puts }, (_, i) => i % 256).reduce((a, b) => a + b));
   store.check();
-}, 60_000);
+});

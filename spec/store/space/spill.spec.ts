@@ -55,7 +55,7 @@ test("a working set of three times the capacity comes back unchanged", async () 
   // Sealed objects never change, so they are written once.
   expect(diskBytes).toBeLessThan(4 * 4 * 2 ** 20);
   expect(spilledBytes).toBeLessThanOrEqual(diskBytes);
-}, 60_000);
+});
 
 test("every way of reading finds a spilled object", async () => {
   const store = spilling();
@@ -193,7 +193,7 @@ test("at the disk limit and with full memory, all objects can be read, and freed
   expect(next - count).toBeGreaterThan((count / 2) * 0.85);
   expect(store.stats().diskBytes).toBeLessThanOrEqual(6 * 2 ** 20);
   await readAll(store, next, to, i => i < count && i % 2 === 0);
-}, 60_000);
+});
 
 test("objects on a full disk stay readable, and their private copies are released with the values", async () => {
   const root = spillFolder();
@@ -215,7 +215,7 @@ test("objects on a full disk stay readable, and their private copies are release
   await collected(() => store.stats().tokens <= 1 && store.stats().leases === 0);
   expect(store.stats().leases).toBe(0);
   store.check();
-}, 60_000);
+});
 
 test("if one of several spill directories accepts no file, the others are used", async () => {
   const [deaf, other] = [spillFolder(), spillFolder()];
@@ -227,7 +227,7 @@ test("if one of several spill directories accepts no file, the others are used",
   for (const [i, ref] of refs.entries()) expect(await store.get(ref)).toEqual(numbers(i));
   expect(filesIn(other).length).toBe(store.stats().spillFiles);
   store.check();
-}, 60_000);
+});
 
 test("if one of several spill directories accepts no file, oversize objects go to the others", () => {
   const [deaf, other] = [spillFolder(), spillFolder()];

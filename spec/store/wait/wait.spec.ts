@@ -407,7 +407,7 @@ test("the death of a producer is noticed by the core's scan, without a slower po
     expect(death.value).toMatchObject({ kind: "death", pid: child.pid });
   }
   await deaths.return();
-}, 60_000);
+});
 
 test("closing or destroying a store rejects every wait", async () => {
   const store = freshStore();
