@@ -141,6 +141,14 @@ static bool is_past_end_of_file(const pm_mapping *mapping, uintptr_t address) {
 	       mapping->at + (address - mapping->address) >= pm_file_length(mapping->client);
 }
 
+/* The wake-up writes to the file, so it faults as long as another thread is still mapping zeros. The handler of that
+ * fault must not begin another wake-up, or the two would call each other until the stack overflows. */
+static void wake_if_refused(pm_client *client, uintptr_t address) {
+	if (pm_load(&client->refused) != 0 && client->notifier.running &&
+	    address != (uintptr_t)&client->records[client->slot].notifier_seq)
+		pm_notifier_wake(client);
+}
+
 static void on_missing_page(const pm_fault *fault) {
 	int error = errno;
 	pm_mapping mapping;
@@ -161,8 +169,8 @@ static void on_missing_page(const pm_fault *fault) {
 	}
 	if (unwinds)
 		pm_lock_abandon(mapping.client);
-	if ((done || unwinds) && pm_load(&mapping.client->refused) != 0 && mapping.client->notifier.running)
-		pm_notifier_wake(mapping.client);
+	if (done || unwinds)
+		wake_if_refused(mapping.client, fault->address);
 	errno = error;
 	if (unwinds)
 		pm_unwind_from_signal(unwind, false, fault->context);

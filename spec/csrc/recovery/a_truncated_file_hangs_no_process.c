@@ -9,7 +9,9 @@
 
 #include "support.h"
 
+#include "api/store.h"
 #include "segment/client/client.h"
+#include "segment/lock/lock.h"
 
 #define LARGE (40u << 10)
 #define PROCESSES 2
@@ -191,6 +193,29 @@ static void round_of(uint64_t *seed, bool unlinks) {
 	close(ready[1]);
 }
 
+static void *read_byte(void *address) {
+	CHECK(*(volatile uint8_t *)address == 0);
+	return NULL;
+}
+
+/* One thread has begun to map zeros, and is paused. The fault handler of another one faults too, but must not recurse. */
+static void a_paused_handler_overflows_no_stack(void) {
+	pthread_t thread;
+	pthread_attr_t small;
+	plasmid_store *store;
+	const plasmid_options options = {.capacity = 4u << 20};
+	WELL(plasmid_open(DIRECTORY, fresh_name(), &options, &store));
+	pm_client *client = store->client;
+	pm_refuse(client);
+	pm_store(&client->truncation.at, 0);
+	CHECK(truncate(client->file.path, 0) == 0 && unlink(client->file.path) == 0);
+	CHECK(pthread_attr_init(&small) == 0 && pthread_attr_setstacksize(&small, 256u << 10) == 0);
+	CHECK(pthread_create(&thread, &small, read_byte, client->super) == 0);
+	pthread_join(thread, NULL);
+	pthread_attr_destroy(&small);
+	plasmid_close(store);
+}
+
 int main(void) {
 #ifdef __SANITIZE_THREAD__
 	printf("skipped: the thread sanitizer counts a new mapping as a write of its thread\n");
@@ -200,5 +225,6 @@ int main(void) {
 	uint32_t rounds = 8 + scaled(16);
 	for (uint32_t i = 0; i < rounds; i++)
 		round_of(&seed, i % 8 == 7);
+	a_paused_handler_overflows_no_stack();
 	return 0;
 }
