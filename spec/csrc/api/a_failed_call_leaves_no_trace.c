@@ -200,12 +200,16 @@ static void a_put_that_finds_the_lock_taken_leaves_nothing(void) {
 	end(store, name);
 }
 
+/* Adds up the mappings, because in an emulator, /proc/self/statm includes the emulator's own memory. */
 static uint64_t virtual_pages(void) {
-	unsigned long long pages;
-	FILE *file = fopen("/proc/self/statm", "r");
-	CHECK(file != NULL && fscanf(file, "%llu", &pages) == 1);
+	unsigned long long from, to, bytes = 0;
+	FILE *file = fopen("/proc/self/maps", "r");
+	CHECK(file != NULL);
+	while (fscanf(file, "%llx-%llx%*[^\n]", &from, &to) == 2)
+		bytes += to - from;
 	fclose(file);
-	return pages;
+	CHECK(bytes > 0);
+	return bytes / 4096;
 }
 
 /* 30 times the tokens' 2.5 MB would be 19,000 pages. A sanitizer keeps freed memory. */
