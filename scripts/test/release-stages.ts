@@ -95,8 +95,10 @@ export const RELEASE_STAGES: readonly Stage[] = [
     run: async report => {
       // All of its specs, which `verify:platforms` runs, take hours in an emulator.
       const specs = platformSpecs().filter(spec => tierOf(spec) === "verify");
-      await platformSteps(report, "linux-arm64-glibc", specs);
-      await platformSteps(report, "linux-arm64-musl", specs);
+      await Promise.all([
+        platformSteps(report, "linux-arm64-glibc", specs),
+        platformSteps(report, "linux-arm64-musl", specs),
+      ]);
     },
   },
 ];
