@@ -42,6 +42,11 @@ const ROWS: readonly Row[] = [
     on: ["linux-arm64-musl"],
     because: "it loads the core at run time, which a static program cannot do",
   },
+  {
+    test: "spec/csrc/segment/pages/an_unused_store_returns_its_pages.c",
+    on: ARM,
+    because: "it counts pages that MADV_POPULATE_WRITE allocates, and QEMU ignores that advice",
+  },
   { test: "spec/store/huge.spec.ts", on: ARM, because: LONG },
   { test: "spec/native/compile.spec.ts", on: ARM, because: LIMITS },
   { test: "spec/store/wait/awaited.spec.ts", on: ARM, because: LIMITS },
