@@ -39,9 +39,8 @@ export async function findEmulator(): Promise<Emulator> {
   if (code !== 0) throw new MissingError(`programs for arm64 cannot be started in a user namespace:\n${output}`);
   return {
     startBun: start(QEMU_FOR_BUN),
-    // QEMU 10 would kill a forked process that starts a thread. The older one keeps a record for each page that was
-    // ever mapped, so a test that opens many stores runs out of memory unless the addresses are reused.
-    startCore: ["env", "QEMU_RESERVED_VA=512G", ...start(DEBIAN_QEMU)],
+    // QEMU 10 would kill a forked process that starts a thread.
+    startCore: start(DEBIAN_QEMU),
     env: { QEMU_LD_PREFIX: join(PREFIX, "aarch64-conda-linux-gnu", "sysroot") },
   };
 }
