@@ -10,7 +10,7 @@ shift
 # The QEMU of the C tests keeps a record of each page that was ever mapped, so a test that opens many stores runs out of
 # memory. With any limit on the address space, a store reserves none for growth. Tests that resize a store need that.
 case "$1" in
-*/test_a_store_grows_while_it_is_in_use | */test_no_wake_is_lost_or_late | */test_settings_that_nobody_chose_are_adopted) ;;
+*/test_no_wake_is_lost_or_late | */test_settings_that_nobody_chose_are_adopted) ;;
 */spec/test_*) ulimit -v 68719476736 ;;
 esac
 exec "$@"

@@ -47,6 +47,11 @@ const ROWS: readonly Row[] = [
     on: ARM,
     because: "it counts pages that MADV_POPULATE_WRITE allocates, and QEMU ignores that advice",
   },
+  {
+    test: "spec/csrc/segment/pages/a_store_grows_while_it_is_in_use.c",
+    on: ARM,
+    because: "it limits its own address space, which QEMU ignores",
+  },
   { test: "spec/store/huge.spec.ts", on: ARM, because: LONG },
   { test: "spec/native/compile.spec.ts", on: ARM, because: LIMITS },
   { test: "spec/store/wait/awaited.spec.ts", on: ARM, because: LIMITS },

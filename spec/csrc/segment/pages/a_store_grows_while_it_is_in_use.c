@@ -216,6 +216,7 @@ static void a_limited_process_prevents_growth(void) {
 		pause();
 	}
 	char byte;
+	close(ready[1]); /* so that the read ends if the child fails */
 	CHECK(read(ready[0], &byte, 1) == 1);
 	CHECK(resize(store, 4 * MIB, 2 * MIB) == PLASMID_E_CAPACITY);
 	CHECK(strstr(plasmid_detail(), "ulimit") != NULL);
