@@ -12,7 +12,7 @@
 
 static uint8_t *page;
 static volatile uint32_t allocations, faults;
-static volatile bool counting;
+static _Thread_local volatile bool counting; /* the core's own thread may still be starting, and allocates then */
 
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__) && defined(__GLIBC__)
 /* These replace the C library's own, also for the dynamic loader, because it allocates thread-local variables. */
