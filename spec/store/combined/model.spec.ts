@@ -8,5 +8,5 @@ cleanUpAfterEach();
 test(
   "a store matches a simple model after random commands that cover all features",
   () => runModel({ numRuns: scaled(8, 20), maxCommands: 80 }),
-  300_000,
+  300_000 * Number(process.env.PLASMID_TEST_SLOWNESS ?? 1),
 );
