@@ -1,9 +1,10 @@
 import { describeProcesses, killProcesses } from "../../scripts/support/processes.ts";
+import { SLOWNESS } from "./slowness.ts";
 
 /** Only a hang takes this long. It is below the timeout of a test, whose failure would not show the child's output. */
 const HANG_MS = 55_000;
 /** The same for servers and commands, which may wait a minute themselves in the slow stages, as `drain` does. */
-export const LONG_HANG_MS = HANG_MS * Number(process.env.PLASMID_TEST_SLOWNESS ?? 1);
+export const LONG_HANG_MS = HANG_MS * SLOWNESS;
 
 // Tests replace the globals.
 const { setTimeout, clearTimeout } = globalThis;

@@ -1,5 +1,6 @@
 import { test } from "bun:test";
 import { scaled } from "../../support/long.ts";
+import { SLOWNESS } from "../../support/slowness.ts";
 import { cleanUpAfterEach } from "../fresh.ts";
 import { runModel } from "./run.ts";
 
@@ -8,5 +9,5 @@ cleanUpAfterEach();
 test(
   "a store matches a simple model after random commands that cover all features",
   () => runModel({ numRuns: scaled(8, 20), maxCommands: 80 }),
-  300_000 * Number(process.env.PLASMID_TEST_SLOWNESS ?? 1),
+  300_000 * SLOWNESS,
 );
