@@ -42,7 +42,7 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
     // Don't wait for the next dispatch: the drain may check for remaining work in this turn of the event loop.
     runner.moveActors(state);
   },
-  recalled: runner.giveBackSurplus,
+  recalled: runner.giveBackUnstarted,
   member: onMember,
   left: onLeft,
   listed: (state, { time }) => {
@@ -93,7 +93,7 @@ function dispatch(state: State): void {
   for (const task of state.locating.expire(state.now)) route(state, task);
   runner.start(state, state.arriving.expire(state.now));
   if (state.isDraining) {
-    runner.giveBackSurplus(state);
+    runner.giveBackUnstarted(state);
     runner.moveActors(state);
   }
   runner.announceStreams(state);
@@ -113,7 +113,7 @@ function dispatch(state: State): void {
 
 function tick(state: State): void {
   state.tickAt = Number.POSITIVE_INFINITY;
-  runner.giveBackSurplus(state);
+  runner.giveBackUnstarted(state);
   if (state.now < state.pingAt) return;
   state.pingAt = state.now + PING_INTERVAL_MS;
   for (const dialog of [...state.dialogs.values()]) watch(state, dialog);

@@ -223,7 +223,7 @@ export function recall(state: State): void {
  * Gives unstarted guests back to their owners. A draining node gives back all of them. Otherwise it gives back those
  * that were prefetched but got no worker in time, whose resources another task has taken, or whose `holdMs` expired.
  */
-export function giveBackSurplus(state: State): void {
+export function giveBackUnstarted(state: State): void {
   const { resources, usedSlots } = state.scheduler;
   // Moving is pointless if a slot is free here, or if this node's own surplus is already on offer to all others.
   const mayMove = usedSlots >= state.slots && state.surpluses.get(PLAIN_SURPLUS)?.nodes.length !== state.members.size;
@@ -240,9 +240,9 @@ export function giveBackSurplus(state: State): void {
     const all = [...guests.values()].filter(guest => !isHosting(guest));
     // All guests after the first stale one are returned too, to keep their order.
     const first = state.isDraining ? 0 : all.findIndex(isStale);
-    const surplus = first < 0 ? [] : all.slice(first).filter(({ job }) => !hasStarted(job));
-    if (surplus.length === 0) continue;
-    giveBack(state, surplus, "unstarted");
+    const unstarted = first < 0 ? [] : all.slice(first).filter(({ job }) => !hasStarted(job));
+    if (unstarted.length === 0) continue;
+    giveBack(state, unstarted, "unstarted");
     state.lastGrantSize = 0;
     // Reset the age of this owner's offers, so that idle nodes can bid for the returned tasks before this one does.
     for (const open of state.openOffers.values()) if (open.offer.owner === node) open.since = state.now;
