@@ -204,8 +204,9 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release")
   # Hardware baselines that benchmark results are compared with, called through FFI.
   add_library(perf_limits SHARED EXCLUDE_FROM_ALL perf/native/limits.c perf/native/barrier.c perf/native/ping_pong.c)
   target_link_libraries(perf_limits PRIVATE Threads::Threads)
-  # Marks the region for Callgrind to count.
-  add_library(perf_counting SHARED EXCLUDE_FROM_ALL perf/native/counting.c)
+  # Marks the region for Callgrind to count, and can keep the core's threads out of it.
+  add_library(perf_counting SHARED EXCLUDE_FROM_ALL perf/native/counting.c perf/native/no_core_threads.c)
+  target_link_libraries(perf_counting PRIVATE ${CMAKE_DL_LIBS})
   set_target_properties(perf_limits perf_counting PROPERTIES C_VISIBILITY_PRESET hidden
                         LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/perf)
 endif()

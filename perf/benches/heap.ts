@@ -1,7 +1,7 @@
 /** Heap occupancy at the first allocation failure, measured by perf/native/programs/heap.c. */
 import { join } from "node:path";
 import { quick } from "../run/bench.ts";
-import { buildDirectory } from "../run/limits.ts";
+import { buildDirectory } from "../run/build-directory.ts";
 import { report, withinBudget } from "../run/report.ts";
 import { exactly, type Sample } from "../stats/sample.ts";
 

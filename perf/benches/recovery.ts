@@ -1,7 +1,7 @@
 /** How long a process's death stalls the others, measured by perf/native/programs/recovery.c. */
 import { join } from "node:path";
 import { directory, times } from "../run/bench.ts";
-import { buildDirectory } from "../run/limits.ts";
+import { buildDirectory } from "../run/build-directory.ts";
 import { report } from "../run/report.ts";
 import { formatNumber } from "../stats/format.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";

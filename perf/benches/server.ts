@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { ownBytes } from "../../scripts/support/own-bytes.ts";
 import { destroyStore, newStore, times } from "../run/bench.ts";
-import { buildDirectory } from "../run/limits.ts";
+import { buildDirectory } from "../run/build-directory.ts";
 import { against, report, withinBudget, withinTarget } from "../run/report.ts";
 import { type Stall, serveStore, TOKEN } from "../run/served.ts";
 import { formatNumber } from "../stats/format.ts";

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { buildDirectory } from "../run/limits.ts";
+import { buildDirectory } from "../run/build-directory.ts";
 
 const tcp = join(buildDirectory, "perf_tcp");
 

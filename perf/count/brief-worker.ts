@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { loadTree } from "../compare/tree.ts";
 import { PROBES } from "../probes/list.ts";
 import type { Started } from "../probes/probe.ts";
-import { buildDirectory } from "../run/limits.ts";
+import { buildDirectory } from "../run/build-directory.ts";
 import { BRIEF, BRIEF_BATCHES } from "./counted.ts";
 
 const { symbols } = dlopen(join(buildDirectory, "libperf_counting.so"), {

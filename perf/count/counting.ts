@@ -1,6 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Side } from "../compare/pair.ts";
+import { buildDirectory } from "../run/build-directory.ts";
 import { BRIEF, BRIEF_BATCHES, COUNTED, CROWD_BATCHES, CROWD_TIMES } from "./counted.ts";
 import { CROWD_CALLS } from "./crowd-calls.ts";
 import { type Profile, parseProfile } from "./profile.ts";
@@ -95,8 +96,13 @@ export async function countCrowded(
     worker: [CROWD_WORKER, String(divisor)],
     files: Array.from({ length: calls.length * CROWD_BATCHES }, (_, i) => `${i + 1}-01`),
     flags: ["--separate-threads=yes"],
-    // A collection would discard compiled code by its age, and sweep a larger heap later.
-    env: { BUN_JSC_useDFGJIT: "0", BUN_JSC_useGC: "0" },
+    env: {
+      BUN_JSC_useDFGJIT: "0",
+      // A collection would discard compiled code by its age, and sweep a larger heap later.
+      BUN_JSC_useGC: "0",
+      // See perf/native/no_core_threads.c.
+      LD_PRELOAD: join(buildDirectory, "libperf_counting.so"),
+    },
   };
   const batches = await underCallgrind(job, side, directory, signal);
   // The cheapest batch has none of the steps that the clock triggers.

@@ -11,7 +11,7 @@ import { Store } from "../../src/index.ts";
 import type { Call } from "../crowds/calls.ts";
 import { CROWDS, type Crowd } from "../crowds/crowds.ts";
 import type { Scene } from "../crowds/scene.ts";
-import { buildDirectory } from "../run/limits.ts";
+import { buildDirectory } from "../run/build-directory.ts";
 import { CROWD_BATCHES, CROWD_TIMES } from "./counted.ts";
 import { CROWD_CALLS } from "./crowd-calls.ts";
 
@@ -23,13 +23,14 @@ const { symbols } = dlopen(join(buildDirectory, "libperf_counting.so"), {
 const WARM_UPS = 48;
 
 const [name, directory] = [randomUUID(), process.env.PLASMID_PERF_FOLDER!];
+const cacheOptions = { directory, lifetime: "last-close" } as const;
 // How long a thread polls depends on the clock.
-const options = { directory, lifetime: "last-close", polling: false } as const;
+const options = { ...cacheOptions, polling: false };
 const scene: Scene = {
   directory,
   store: Store.open(name, options),
   other: Store.open(name, options),
-  cache: Cache.open(name, options),
+  cache: Cache.open(name, cacheOptions),
 };
 
 const divisor = Number(process.argv[2]);

@@ -6,7 +6,7 @@ import { dlopen } from "bun:ffi";
 import { join } from "node:path";
 import { loadTree } from "../compare/tree.ts";
 import { PROBES } from "../probes/list.ts";
-import { buildDirectory } from "../run/limits.ts";
+import { buildDirectory } from "../run/build-directory.ts";
 
 const { symbols } = dlopen(join(buildDirectory, "libperf_counting.so"), {
   counting_start: { args: [], returns: "i32" },

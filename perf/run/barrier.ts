@@ -1,7 +1,7 @@
 import { dlopen, ptr } from "bun:ffi";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { buildDirectory } from "./limits.ts";
+import { buildDirectory } from "./build-directory.ts";
 
 const { symbols } = dlopen(join(buildDirectory, "libperf_limits.so"), {
   barrier_join: { args: ["ptr", "u32", "i32"], returns: "f64" },

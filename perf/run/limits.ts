@@ -1,9 +1,6 @@
 import { dlopen, type Pointer } from "bun:ffi";
-import { dirname, join } from "node:path";
-import { builtLibrary } from "../../scripts/paths.ts";
-
-/** The build directory of perf/'s C programs and libraries. */
-export const buildDirectory = join(dirname(builtLibrary("release")), "perf");
+import { join } from "node:path";
+import { buildDirectory } from "./build-directory.ts";
 
 const { symbols } = dlopen(join(buildDirectory, "libperf_limits.so"), {
   limits_nothing: { args: ["i32", "i32", "i32", "i32"], returns: "i32" },
