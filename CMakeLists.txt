@@ -91,7 +91,7 @@ set(main heap_agrees_with_a_naive_model heap_check_finds_every_corrupted_word he
 # These single-step a process with ptrace.
 set(stepped death_at_every_instruction_is_recovered death_at_every_instruction_of_spilling_is_recovered
     lock_free_calls_survive_any_interruption truncation_under_the_lock_ends_the_call a_lane_excludes_the_lock
-    a_batch_is_seen_whole_or_not_at_all)
+    a_batch_is_seen_whole_or_not_at_all a_takeover_admits_one_release)
 set(no_housekeeping -Wl,--wrap=pm_housekeeping_when_due) # see spec/csrc/stepper.h
 set(no_delays ENVIRONMENT LD_PRELOAD=) # scripts/test/thread-delays.c would add instructions at random
 foreach(source IN LISTS test_sources)
@@ -144,6 +144,7 @@ target_link_options(test_long_calls_give_way PRIVATE -Wl,--wrap=pm_relock)
 target_link_options(test_any_wait_for_the_lock_may_time_out PRIVATE -Wl,--wrap=pm_relock -Wl,--wrap=pm_relock_within
                     -Wl,--wrap=pm_relock_briefly -Wl,--wrap=pm_lock_queue_sleep -Wl,--wrap=clock_gettime)
 target_link_options(test_a_batch_is_seen_whole_or_not_at_all PRIVATE -Wl,--wrap=pm_relock -Wl,--wrap=pm_relock_within)
+target_link_options(test_a_takeover_admits_one_release PRIVATE -Wl,--wrap=pm_file_begin_exclusive -Wl,--wrap=pm_attach)
 target_link_options(test_eviction_takes_only_what_it_needs PRIVATE -Wl,--wrap=pm_relock -Wl,--wrap=pm_means_of)
 
 # It counts the steps of each critical section.

@@ -54,50 +54,53 @@ extern "C" {
 
 #define PLASMID_API __attribute__((visibility("default")))
 
+/* The version of the package: major * 1,000,000 + minor * 1,000 + patch. */
+#define PLASMID_VERSION 9000
+
 /* The result of a release that has to wait for the lock. */
 #define PLASMID_POSTPONED 3
 
 /* X(NAME, code, message) for each error. */
-#define PLASMID_ERRORS(X)                                                                        \
-	X(INVALID, -1, "an argument is invalid")                                                       \
-	X(NOT_FOUND, -2, "no object is bound to this name")                                            \
-	X(TIMED_OUT, -3, "the call timed out")                                                         \
-	X(ABORTED, -4, "the call was aborted by its signal")                                           \
-	X(NAME_TAKEN, -5, "the name is bound to another object")                                       \
-	X(NOT_SEALED, -6, "the object is not sealed yet")                                              \
-	X(ALREADY_SEALED, -7, "the object is already sealed")                                          \
-	X(DRAFT_BUSY, -8, "the draft's view is in use")                                                \
-	X(FREED, -9, "the object was freed")                                                           \
-	X(LOST, -10, "the object is not in the store: it was evicted or aborted, or it never existed") \
-	X(STORE_FULL, -11, "the store is full")                                                        \
-	X(TABLE_FULL, -12, "the store has reached its maximum number of objects")                      \
-	X(CLIENTS_FULL, -13, "the store has reached its maximum number of clients")                    \
-	X(LOCK_TIMEOUT, -14, "a live process held the lock of the store for too long")                 \
-	X(BAD_SEGMENT, -15, "the file is not a valid store")                                           \
-	X(VERSION, -16, "the store was created by an incompatible version")                            \
-	X(DESTROYED, -17, "the store was destroyed")                                                   \
-	X(CLOSED, -18, "the store is closed")                                                          \
-	X(PLATFORM, -19, "this platform is not supported")                                             \
-	X(NO_SPACE, -20, "the file system of the store is full")                                       \
-	X(SYSTEM, -21, "a system call failed")                                                         \
-	X(CAPACITY, -22, "the store already exists with a different capacity")                         \
-	X(NO_STORE, -23, "the store does not exist")                                                   \
-	X(BAD_NAME, -24, "the name is not allowed")                                                    \
-	X(FORKED, -25, "a forked child cannot use the store of its parent")                            \
-	X(CORRUPT, -26, "the tables of the store are damaged")                                         \
-	X(NO_MEMORY, -27, "this process is out of memory")                                             \
-	X(NOT_PINNED, -28, "the object has no pin")                                                    \
-	X(NOT_DRAFT, -29, "the token is not a draft of this store")                                    \
-	X(LARGE, -30, "the object must be leased")                                                     \
-	X(SPILLED, -31, "the object is on disk and must be restored")                                  \
-	X(SPILL_LIMIT, -32, "the store has reached its limit on disk use")                             \
-	X(SPILL, -33, "an object could not be written to disk or read back")                           \
-	X(SPILL_OPTIONS, -34, "the store already exists with different spill settings")                \
-	X(SUBSCRIPTIONS_FULL, -35, "the store has reached its maximum number of subscriptions")        \
-	X(NO_VIEW, -36, "this process cannot map another view")                                        \
-	X(NODE_UNAVAILABLE, -37, "the object's node cannot be reached: see the server's log")          \
-	X(DIRECTORY_UNAVAILABLE, -38, "the cluster directory cannot be reached")                       \
-	X(TRANSFER, -39, "another node sent an error or a corrupt response")                           \
+#define PLASMID_ERRORS(X)                                                                              \
+	X(INVALID, -1, "an argument is invalid")                                                             \
+	X(NOT_FOUND, -2, "no object is bound to this name")                                                  \
+	X(TIMED_OUT, -3, "the call timed out")                                                               \
+	X(ABORTED, -4, "the call was aborted by its signal")                                                 \
+	X(NAME_TAKEN, -5, "the name is bound to another object")                                             \
+	X(NOT_SEALED, -6, "the object is not sealed yet")                                                    \
+	X(ALREADY_SEALED, -7, "the object is already sealed")                                                \
+	X(DRAFT_BUSY, -8, "the draft's view is in use")                                                      \
+	X(FREED, -9, "the object was freed")                                                                 \
+	X(LOST, -10, "the object is not in the store: nothing held it, it was aborted, or it never existed") \
+	X(STORE_FULL, -11, "the store is full")                                                              \
+	X(TABLE_FULL, -12, "the store has reached its maximum number of objects")                            \
+	X(CLIENTS_FULL, -13, "the store has reached its maximum number of clients")                          \
+	X(LOCK_TIMEOUT, -14, "a live process held the lock of the store for too long")                       \
+	X(BAD_SEGMENT, -15, "the file is not a valid store")                                                 \
+	X(VERSION, -16, "the store was created by an incompatible version")                                  \
+	X(DESTROYED, -17, "the store was destroyed")                                                         \
+	X(CLOSED, -18, "the store is closed")                                                                \
+	X(PLATFORM, -19, "this platform is not supported")                                                   \
+	X(NO_SPACE, -20, "the file system of the store is full")                                             \
+	X(SYSTEM, -21, "a system call failed")                                                               \
+	X(CAPACITY, -22, "the store already exists with a different capacity")                               \
+	X(NO_STORE, -23, "the store does not exist")                                                         \
+	X(BAD_NAME, -24, "the name is not allowed")                                                          \
+	X(FORKED, -25, "a forked child cannot use the store of its parent")                                  \
+	X(CORRUPT, -26, "the tables of the store are damaged")                                               \
+	X(NO_MEMORY, -27, "this process is out of memory")                                                   \
+	X(NOT_PINNED, -28, "the object has no pin")                                                          \
+	X(NOT_DRAFT, -29, "the token is not a draft of this store")                                          \
+	X(LARGE, -30, "the object must be leased")                                                           \
+	X(SPILLED, -31, "the object is on disk and must be restored")                                        \
+	X(SPILL_LIMIT, -32, "the store has reached its limit on disk use")                                   \
+	X(SPILL, -33, "an object could not be written to disk or read back")                                 \
+	X(SPILL_OPTIONS, -34, "the store already exists with different spill settings")                      \
+	X(SUBSCRIPTIONS_FULL, -35, "the store has reached its maximum number of subscriptions")              \
+	X(NO_VIEW, -36, "this process cannot map another view")                                              \
+	X(NODE_UNAVAILABLE, -37, "the object's node cannot be reached: see the server's log")                \
+	X(DIRECTORY_UNAVAILABLE, -38, "the cluster directory cannot be reached")                             \
+	X(TRANSFER, -39, "another node sent an error or a corrupt response")                                 \
 	X(CONFLICT, -40, "the name has changed")
 
 enum plasmid_error {
@@ -132,7 +135,7 @@ enum plasmid_open_flag {
 	PLASMID_OPEN_EXISTING = 1,   /* fail with NO_STORE instead of creating the store */
 	PLASMID_OPEN_LAST_CLOSE = 2, /* the store is destroyed when its last client closes it */
 	PLASMID_OPEN_TRAP = 4,       /* a write through a view kills the process; applies to all its threads */
-	PLASMID_OPEN_AS_IS = 8,      /* fail with VERSION instead of migrating an older layout */
+	PLASMID_OPEN_AS_IS = 8,      /* fail with VERSION instead of taking over an earlier release's store */
 	PLASMID_OPEN_LRU = 16,       /* the store uses exact LRU eviction; every access takes the lock */
 	PLASMID_OPEN_CHECKSUM = 32,  /* enable payload checksums for all processes; may fail with NO_SPACE */
 	PLASMID_OPEN_WARN = 64,      /* plasmid_open may return the warnings below instead of 0 */
@@ -143,7 +146,10 @@ enum plasmid_open_flag {
 	PLASMID_OPEN_DEFAULT_OBJECTS = 1024,
 	PLASMID_OPEN_DEFAULT_CLIENTS = 2048,
 	PLASMID_OPEN_CONFIRM_VIEWS = 4096, /* the caller calls plasmid_confirm_view for each view of this store */
-	PLASMID_OPEN_NO_OVERFLOW = 8192    /* turns plasmid_overflow off for all processes, for as long as the store exists */
+	PLASMID_OPEN_NO_OVERFLOW = 8192,   /* turns plasmid_overflow off for all processes, for as long as the store exists */
+	/* The caller's views can be written to, so each lease gets addresses that no other lease of the process has. Has no
+	 * effect with PLASMID_OPEN_TRAP. */
+	PLASMID_OPEN_SEPARATE_READS = 16384
 };
 
 /* A warning that plasmid_open returns instead of 0: the store's file is a copy that was taken while the store was in
@@ -154,6 +160,9 @@ enum plasmid_open_flag {
 #define PLASMID_OPTIONS_UNMET 2
 
 /* ---- opening ------------------------------------------------------------------------------------ */
+
+/* Returns the library's PLASMID_VERSION. A binding must check it before any other call. */
+PLASMID_API int32_t plasmid_version(void);
 
 /* Opens the store `name` in `directory`, creating the store and the directory (mode 0700) if needed. Creates nothing
  * if the capacity is 0 or PLASMID_OPEN_EXISTING is set. An existing store adopts the options that nobody has chosen yet.
@@ -224,9 +233,10 @@ PLASMID_API int32_t plasmid_cause(void);
 
 /* ---- the exchange: memory for arguments and results that do not fit in registers ---------------- */
 
-#define PLASMID_DATA_BYTES 65536u   /* plasmid_peek copies objects of up to this size */
-#define PLASMID_NAME_BYTES 512u     /* maximum length of a name in UTF-8 */
-#define PLASMID_BUFFER_BYTES 32768u /* arrays of at least this size are stored out of band */
+#define PLASMID_DATA_BYTES 65536u       /* plasmid_peek copies objects of up to this size */
+#define PLASMID_NAME_BYTES 512u         /* maximum length of a name in UTF-8 */
+#define PLASMID_MAPPED_BYTES (1u << 20) /* below this size, a copy is cheaper than another mapping */
+#define PLASMID_BUFFER_BYTES 32768u     /* arrays of at least this size are stored out of band */
 
 /* Each comment gives the field's byte offset, its direction (in or out), and in parentheses the calls that use it. */
 typedef struct plasmid_exchange {
@@ -235,7 +245,7 @@ typedef struct plasmid_exchange {
 	uint32_t buffers;        /* 24: out (peek, lease): number of buffers */
 	uint32_t references;     /* 28: out (lease): number of contained refs */
 	uint32_t inband_token;   /* 32: out (lease): token of the lease that keeps `inband_at` valid, or 0 */
-	uint32_t turned;         /* 36: out (lease): value of plasmid_write_fault_count when the lease was taken */
+	uint32_t must_copy;      /* 36: out (lease): if 1, copy the buffers and release them; see plasmid_lease */
 	uint64_t inband_at;      /* 40: out (lease): address of the in-band bytes if too large for `data`, else 0 */
 	uint64_t rows;           /* 48: out (lease): address of plasmid_buffer_row[buffers]; valid until the next call */
 	uint64_t reference_rows; /* 56: out (lease): like `rows`, for plasmid_reference_row[references] */
@@ -277,13 +287,11 @@ enum plasmid_item_flag {
 	PLASMID_ITEM_REMOTE = 16,    /* plasmid_create only: fulfils the promised object `ref`; takes no name */
 	PLASMID_ITEM_RAW = 32,       /* plasmid_create only: the caller writes the payload itself */
 	PLASMID_ITEM_TRANSIENT = 64, /* remove the unnamed object once nothing retains it, instead of making it evictable */
-	PLASMID_ITEM_ON_DISK =
-			128, /* use a dedicated file, whatever the size, if the store spills or plasmid_overflow has prepared it */
-	PLASMID_ITEM_UNSHARED = 256 /* mark the large, unnamed object for plasmid_unreachable */
+	/* use a dedicated file, whatever the size, if the store spills or plasmid_overflow has prepared it */
+	PLASMID_ITEM_ON_DISK = 128,
+	/* each buffer's address is that of a list of plasmid_span, whose sizes add up to the buffer's: its pieces, in order */
+	PLASMID_ITEM_GATHER = 256
 };
-
-/* The high half of the last word of every id that was created with PLASMID_ITEM_UNSHARED. */
-#define PLASMID_UNSHARED_ID_TAG 0x5a7eu
 
 /* Set in the slot of one of an item's references: if that object has been freed, or lost in this store, the new object
  * keeps the ref without retaining anything, and the put succeeds. Slot 0 with this bit is a ref that was dead already. */
@@ -313,7 +321,7 @@ typedef struct plasmid_item {
 /* Creating an object larger than the heap fails with STORE_FULL, unless the store spills. It then writes the object
  * to a dedicated file, which readers map. Additional errors in that case: SPILL_LIMIT, SPILL. */
 
-/* Creates an object with no name, buffers or refs from the first `bytes` bytes of exchange.data. Returns a handle's
+/* Creates a transient object with no buffers or refs from the first `bytes` bytes of exchange.data. Returns a handle's
  * token and sets exchange.ref. Errors: STORE_FULL, TABLE_FULL; a garbage collection may free space (see
  * plasmid_request_collection). */
 PLASMID_API int32_t plasmid_put_small(plasmid_store *store, uint32_t bytes);
@@ -325,8 +333,8 @@ PLASMID_API int32_t plasmid_put_many(plasmid_store *store, plasmid_item *items, 
 enum plasmid_if_flag {
 	PLASMID_IF_BOUND = 1,
 	/* The object is the name's next version. It inherits the name's pins, if there are any, in place of those in its
-	 * flags. plasmid_put_many then never evicts the previous version, and gives an object without buffers or refs no
-	 * handle: its token is 0. */
+	 * flags. If its flags ask for no pin, it inherits only the counted ones. plasmid_put_many then never evicts the
+	 * previous version, and gives an object without buffers or refs no handle: its token is 0. */
 	PLASMID_IF_UPDATE = 2
 };
 
@@ -412,7 +420,11 @@ PLASMID_API int32_t plasmid_peek_many(plasmid_store *store, const plasmid_ref *r
  * until the caller passes exchange.inband_token to plasmid_forget. Errors: NOT_SEALED, FREED, LOST, SPILLED,
  * NO_VIEW. LOST can also mean that the file of an object larger than the heap is missing or modified, which each
  * process checks on its first view. NO_VIEW: the process has too many private mappings. A garbage collection
- * followed by plasmid_drain may release some; otherwise call plasmid_lease_private. */
+ * followed by plasmid_drain may release some; otherwise call plasmid_lease_private.
+ *
+ * With PLASMID_OPEN_SEPARATE_READS, a lease gets a mapping of its own while another one uses the object's ordinary
+ * addresses. For an object below PLASMID_MAPPED_BYTES, it gets exchange.must_copy instead: its addresses are then those
+ * of the shared bytes themselves, which the caller must not write to or expose. */
 PLASMID_API int32_t plasmid_lease(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 
 /* Like plasmid_lease, but fails with SPILLED instead of reading a whole file to verify it. The caller should then
@@ -421,8 +433,7 @@ PLASMID_API int32_t plasmid_lease_nonblocking(plasmid_store *store, uint32_t slo
                                               uint32_t d);
 
 /* Like plasmid_lease, but where that would fail with SPILLED or NO_VIEW, copies the object to private memory that
- * lives as long as its views. Use it when plasmid_restore has no space. Writes to the copy are not detected, so its
- * views must not be shared between reads. Additional errors: SPILL, NO_MEMORY. */
+ * lives as long as its views. Use it when plasmid_restore has no space. Additional errors: SPILL, NO_MEMORY. */
 PLASMID_API int32_t plasmid_lease_private(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
                                           uint32_t d);
 
@@ -438,22 +449,13 @@ PLASMID_API int32_t plasmid_privatize(plasmid_store *store, uint64_t limit);
  * this process. A new lease shows the sealed bytes again. Any thread may read the counter at any time. */
 PLASMID_API const uint32_t *plasmid_write_fault_count(plasmid_store *store);
 
-typedef struct plasmid_write_fault {
-	uint32_t id[4];
-	uint32_t more; /* 16: if not 0, this row only counts modified objects that the core had no room to record */
-	uint32_t name_bytes;
-	uint8_t name[PLASMID_NAME_BYTES]; /* 24: the object's name, if it has one */
-} plasmid_write_fault;
+/* Copies leased bytes, for a caller that would have to wrap them in a buffer to read them. */
+PLASMID_API void plasmid_copy(void *to, const void *from, double bytes);
 
-/* Reports the next object that was written to through a view, once per object. Returns 1, or 0 if there are no more.
- * The core records a limited number of objects and only counts the rest. */
-PLASMID_API int32_t plasmid_next_write_fault(plasmid_store *store, plasmid_write_fault *row);
-
-/* Returns where to copy the sealed bytes from that a lease shows at `at`. The result is NULL if no copy is needed: they
- * are intact, and could be recovered after a write. It is `at` itself if the process has them nowhere else. Lock-free,
- * so another thread may move the object to private memory: after copying, check that the result is still the same.
- * `context` is as for plasmid_share. */
-PLASMID_API const void *plasmid_sealed_bytes(double context, const void *at);
+/* Leases `bytes` bytes that the view `context` shows at `at`, at addresses that no other lease has, unless writes are
+ * trapped. Nothing may have written to that view. Returns 1, and the new address and context in view[0..1]; or 0 if the
+ * caller must copy the bytes. Works after the store is closed. `context` is as for plasmid_share. */
+PLASMID_API int32_t plasmid_lease_range(double context, const void *at, double bytes, double *view);
 
 /* Returns 0 if the object is sealed, in memory or on disk. Lock-free. Errors: NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_state(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
@@ -463,10 +465,6 @@ PLASMID_API int32_t plasmid_states(plasmid_store *store, const plasmid_ref *refs
 
 /* Finds the object that is bound to exchange.name, and sets exchange.ref. Errors: NOT_FOUND. */
 PLASMID_API int32_t plasmid_find(plasmid_store *store, uint32_t name_bytes);
-
-/* Returns 1 if an unsealed draft of this process has reserved exchange.name, else 0. Puts in progress do not count
- * as drafts. */
-PLASMID_API int32_t plasmid_is_reserved(plasmid_store *store, uint32_t name_bytes);
 
 /* ---- handles, leases and pins ------------------------------------------------------------------- */
 
@@ -493,10 +491,6 @@ PLASMID_API void plasmid_confirm_view(double context);
 
 /* Returns the `context` to pass to plasmid_release for a token: a number from 1 to 2^53 - 1. */
 PLASMID_API uint64_t plasmid_context(plasmid_store *store, uint32_t token);
-
-/* Releases a lease or handle before its buffer is collected, given the `context` from its row. Idempotent.
- * plasmid_release must still be called for the buffer. A release. */
-PLASMID_API int32_t plasmid_end(plasmid_store *store, uint64_t context);
 
 /* Releases a token for which the caller has not created a buffer, so that plasmid_release will never be called for
  * it. A release. */
@@ -803,6 +797,10 @@ PLASMID_API int32_t plasmid_end_with(uint32_t parent);
  * caller closes both. */
 PLASMID_API int32_t plasmid_output_pair(int32_t *ends);
 
+/* Creates an empty file in memory, which takes no space in any file system, and returns its descriptor. `name` appears
+ * only in /proc. */
+PLASMID_API int32_t plasmid_memory_file(const char *name);
+
 /* Returns the descriptor that wakes this thread's event loop. When a datagram arrives, call plasmid_events for each
  * store that uses the descriptor; a thread's stores on one segment share it. The thread owns the descriptor, and
  * must call plasmid_wake_fd_close before closing it. */
@@ -814,7 +812,6 @@ enum plasmid_event {
 	PLASMID_EVENT_WAKE = 1,    /* an awaited object or event may be available */
 	PLASMID_EVENT_COLLECT = 2, /* another process needs space: call plasmid_collection_asked */
 	PLASMID_EVENT_DESTROYED = 4,
-	PLASMID_EVENT_STRAY = 8,       /* a view was written to: plasmid_next_write_fault returns the object */
 	PLASMID_EVENT_COLLECTABLE = 16 /* plasmid_collectable_changes has changed */
 };
 
@@ -837,11 +834,6 @@ PLASMID_API int32_t plasmid_waiter_end(plasmid_store *store, uint32_t waiter, ui
 PLASMID_API int32_t plasmid_waiters_check(plasmid_store *store, uint32_t is_periodic);
 PLASMID_API int32_t plasmid_waiters_next(plasmid_store *store);
 
-/* An alternative to plasmid_waiters_check for a caller that waits only for names and objects. Names and ids are hashed into 32 groups (see plasmid_group_of).
- * Returns a bit mask of the groups that may have changed since the last call, with all bits set if that is unknown.
- * Call it after plasmid_events. */
-PLASMID_API int32_t plasmid_woken(plasmid_store *store);
-
 /* While `polled` is set, other processes may skip the datagram to this store's wake socket. The thread must then call
  * plasmid_wake_count repeatedly, and once more after clearing it, and treat each change as a datagram. */
 PLASMID_API int32_t plasmid_set_polled(plasmid_store *store, uint32_t polled);
@@ -851,10 +843,6 @@ PLASMID_API int32_t plasmid_wake_count(plasmid_store *store);
 
 /* Lets another thread run on this core, if one is ready. Returns 0. */
 PLASMID_API int32_t plasmid_yield(void);
-
-/* Returns the bit that represents exchange.name in the mask from plasmid_woken. An object id needs no call: its bit is
- * 1 << (id[0] % 32). */
-PLASMID_API int32_t plasmid_group_of(plasmid_store *store, uint32_t name_bytes);
 
 /* Asks all processes, and all threads of this one, for a garbage collection, which may free space. */
 PLASMID_API int32_t plasmid_request_collection(plasmid_store *store);
@@ -923,20 +911,6 @@ PLASMID_API int32_t plasmid_collectable_changes(plasmid_store *store);
  * 0. Brief. */
 PLASMID_API int32_t plasmid_await_resident(plasmid_store *store, uint64_t bytes, uint32_t timeout_ms);
 
-/* Returns a counter that changes with each event that is recorded, and when the store gets its first subscriber.
- * Lock-free. */
-PLASMID_API int32_t plasmid_event_count(plasmid_store *store);
-
-/* Records that the id of an object with PLASMID_ITEM_UNSHARED may outlast its holders. It applies to whichever store of
- * this process has the object. Call it before the id is passed on. Does not take the store's lock. */
-PLASMID_API int32_t plasmid_share_id(uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
-
-/* For an object that was created with PLASMID_ITEM_UNSHARED. Returns 0 while it is retained or unsealed. Otherwise returns 1,
- * after removing it if `removes` is set. `events` is plasmid_event_count from before its creation. Brief. Errors: FREED,
- * LOST; INVALID: it is not in memory, or others may know it through plasmid_share_id, an event or the server. */
-PLASMID_API int32_t plasmid_unreachable(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
-                                        uint32_t d, int32_t events, uint32_t removes);
-
 /* Blocks until space may have been freed since the last call to this function or to plasmid_request_collection.
  * Fails with TIMED_OUT after `timeout_ms`, by which time dead clients have been reaped. */
 PLASMID_API int32_t plasmid_wait_space(plasmid_store *store, uint32_t timeout_ms);
@@ -949,9 +923,6 @@ PLASMID_API int32_t plasmid_queue(plasmid_store *store);
  * ticket 0, they allocate like puts that are not queued. A waiting thread must call this at least once a second, or the
  * next waiter takes its place at the head of the queue. With ticket 0, a release. Errors: LOCK_TIMEOUT. */
 PLASMID_API int32_t plasmid_queue_try(plasmid_store *store, uint32_t ticket);
-
-/* Returns 1 if any process waits in the queue, else 0. It takes no lock, so the answer is only a hint. */
-PLASMID_API int32_t plasmid_queue_busy(plasmid_store *store);
 
 /* Returns a counter of the waiters that got their space at the head of the queue. With `is_served`, first counts this
  * thread's waiter, if it is the head. Only then does it need the lock. */
@@ -1050,8 +1021,8 @@ typedef struct plasmid_stats {
 	uint32_t subscribers;
 	uint32_t spilled; /* objects that are on disk only */
 	uint32_t spill_files;
-	uint32_t spill_folders; /* number of spill directories; 0 if the store does not spill */
-	uint32_t checksums;     /* 1 if in-memory payloads are checksummed: PLASMID_OPEN_CHECKSUM */
+	uint32_t spill_directories; /* number of spill directories; 0 if the store does not spill */
+	uint32_t checksums;         /* 1 if in-memory payloads are checksummed: PLASMID_OPEN_CHECKSUM */
 } plasmid_stats;
 
 /* Returns the used share of the heap or of the object table, whichever is greater, in units of 2^-30. Sets
@@ -1309,8 +1280,8 @@ PLASMID_API int32_t plasmid_redirect(plasmid_store *store, uint32_t slot, uint32
                                      uint32_t d, const plasmid_home *home);
 
 /* Records that a remote object has moved to `home`, whether or not this store has a copy. If home->node is 0, the copy
- * becomes an object of this store, which can be spilled and is not dropped while retained. Errors: INVALID: the object
- * is not remote; NOT_SEALED: home->node is 0, and there is no copy; FREED, LOST. */
+ * becomes an object of this store, which can be spilled. If it is retained, it becomes transient. Errors: INVALID: the
+ * object is not remote; NOT_SEALED: home->node is 0, and there is no copy; FREED, LOST. */
 PLASMID_API int32_t plasmid_rehome(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                    const plasmid_home *home);
 
@@ -1376,13 +1347,6 @@ PLASMID_API int32_t plasmid_structure_open(plasmid_store *store, uint32_t name_b
  * reference. Errors: NOT_SEALED, FREED, LOST, for the object or the structure; INVALID. */
 PLASMID_API int32_t plasmid_contain(plasmid_store *store, uint32_t structure, uint32_t index, uint32_t slot, uint32_t a,
                                     uint32_t b, uint32_t c, uint32_t d);
-
-/* Wakes the threads that called plasmid_listen with the same key. */
-PLASMID_API int32_t plasmid_notify(plasmid_store *store, uint32_t key);
-
-/* Requests one PLASMID_EVENT_WAKE after the next plasmid_notify with this key, or when a process dies. Call it
- * before each check of the structure. Spurious wake-ups are possible. */
-PLASMID_API int32_t plasmid_listen(plasmid_store *store, uint32_t key);
 
 /* ---- claims: locks, semaphores, and the right to compute a value --------------------------------
  * A claims structure has a 64-byte header, which the caller may use, followed by rows of PLASMID_CLAIM_BYTES. Each
@@ -1450,9 +1414,10 @@ PLASMID_API int32_t plasmid_claims(plasmid_store *store, uint32_t structure, pla
 typedef struct plasmid_limited {
 	uint32_t remaining; /* uses left in the current window */
 	uint32_t retry_ms;  /* 0, or the delay after which a retry may succeed */
-	uint32_t crowded;   /* 1 if the use evicted another key, or started from the counts of evicted keys */
-	uint32_t bytes;     /* with STORE_FULL: the space that is needed */
-	plasmid_ref ref;    /* with SPILLED: the object to restore */
+	/* 1 if the use evicted a key, started from the counts of evicted keys, or may be rejected for them */
+	uint32_t crowded;
+	uint32_t bytes;  /* with STORE_FULL: the space that is needed */
+	plasmid_ref ref; /* with SPILLED: the object to restore */
 } plasmid_limited;
 
 typedef struct plasmid_limit_overflow {
@@ -1478,23 +1443,13 @@ enum plasmid_limit_action {
 PLASMID_API int32_t plasmid_limit(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
                                   uint32_t limit, uint32_t window_ms);
 
-/* Like plasmid_limit, for tests with a fake clock. `now_ms` replaces the limiter's clock, which is plasmid_clock_ms
- * plus the 32-bit offset stored at byte PLASMID_LIMIT_LEAD_AT of the structure. 0 selects the real clock. */
+/* The limiter's clock is plasmid_clock_ms plus the 32-bit offset stored at this byte of the structure. */
 #define PLASMID_LIMIT_LEAD_AT 4u
-PLASMID_API int32_t plasmid_limit_at(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
-                                     uint32_t limit, uint32_t window_ms, double now_ms);
 
-/* Like plasmid_limit_at, but records nothing, so `remaining` does not deduct `uses`. */
-PLASMID_API int32_t plasmid_limit_peek(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
-                                       uint32_t limit, uint32_t window_ms, double now_ms);
-
-/* Forgets the uses of the key exchange.name, and returns 1. Arguments and errors are as for plasmid_limit_at. */
-PLASMID_API int32_t plasmid_limit_reset(plasmid_store *store, uint32_t structure, uint32_t key_bytes,
-                                        uint32_t window_ms, double now_ms);
-
-/* Does what `action` selects of the three functions above. With the structure `overflow`, the limiter grows to hold `keys`
- * keys, or with 0 while the store has room. Further errors, only in a store that spills: SPILLED, STORE_FULL: restore or
- * spill what plasmid_limited says, and call again. */
+/* Like plasmid_limit, with an `action`: PEEK records nothing, so `remaining` does not deduct `uses`, and RESET forgets the
+ * key's uses. With the structure `overflow`, the limiter grows to hold `keys` keys, or with 0 while the store has room.
+ * Unless it is 0, `now_ms` replaces the limiter's clock, for tests. Further errors, only in a store that spills: SPILLED,
+ * STORE_FULL: restore or spill what plasmid_limited says, and call again. */
 PLASMID_API int32_t plasmid_limit_use(plasmid_store *store, uint32_t table, uint32_t overflow, uint32_t action,
                                       uint32_t key_bytes, uint32_t uses, uint32_t limit, uint32_t window_ms,
                                       uint32_t keys, double now_ms);
@@ -1630,16 +1585,23 @@ PLASMID_API int32_t plasmid_channel_reject(plasmid_store *store, uint32_t struct
 /* The rows that the first section of a channel's failure table covers: see object/structures/channel_failures.h. */
 #define PLASMID_CHANNEL_FAILURE_ROWS 1024u
 
-/* Like plasmid_channel_reject, and attaches the object `failure` (slot 0: none) to the message, wherever it ends up. With
- * `is_fallback`, a failure that the message already has takes precedence. */
-PLASMID_API int32_t plasmid_channel_fail(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
-                                         uint32_t target, const plasmid_ref *failure, uint32_t is_fallback);
+enum plasmid_fail_flag {
+	PLASMID_FAIL_FALLBACK = 1, /* a failure that the message already has takes precedence */
+	/* The target never drops a message, and is FULL rather than take over a quarter of the store's bytes or objects. A
+	 * message that stays is unchanged. */
+	PLASMID_FAIL_WITHIN_SHARE = 2
+};
 
-/* Sets the options that nobody has chosen yet, as far as possible. Bits 0 to 2 of `stated` say which of the three the caller
- * has chosen; those of the word at PLASMID_CHANNEL_UNCHOSEN_AT are the ones that still yield. Changes nothing if one of them
- * conflicts with a chosen value. A larger capacity moves the channel to another structure, whose plasmid_ref is then at
- * PLASMID_CHANNEL_SUCCESSOR_AT in the old one. Calls with the old token still work, but `state_at` refers to the new
- * structure, so open the name again. */
+/* Like plasmid_channel_reject, and attaches the object `failure` (slot 0: none) to the message, wherever it ends up.
+ * `flags` are of enum plasmid_fail_flag. */
+PLASMID_API int32_t plasmid_channel_fail(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
+                                         uint32_t target, const plasmid_ref *failure, uint32_t flags);
+
+/* Sets the options that nobody has chosen yet. Bits 0 to 2 of `stated` say which of the three the caller has chosen; those
+ * of the word at PLASMID_CHANNEL_UNCHOSEN_AT are the ones that can still be set. Changes nothing if one of them conflicts
+ * with a chosen value, or cannot be set now. A larger capacity moves the channel to another structure, whose plasmid_ref
+ * is then at PLASMID_CHANNEL_SUCCESSOR_AT in the old one. Calls with the old token still work, but `state_at` refers to
+ * the new structure, so open the name again. */
 PLASMID_API int32_t plasmid_channel_adopt(plasmid_store *store, uint32_t structure, uint32_t capacity, uint32_t mode,
                                           uint32_t overflow, uint32_t stated);
 
@@ -1753,10 +1715,7 @@ PLASMID_API int32_t plasmid_check_payloads(plasmid_store *store, uint32_t repair
                                            plasmid_object_row *rows, uint32_t limit);
 
 /* Reaps dead clients, and returns the free pages of the heap and the tables to the operating system now, as happens
- * automatically once they have been unused for 5 to 10 seconds. Returns the amount in MiB. */
-PLASMID_API int32_t plasmid_trim(plasmid_store *store);
-
-/* Like plasmid_trim, but returns bytes. */
+ * automatically once they have been unused for 5 to 10 seconds. Returns the number of bytes. */
 PLASMID_API int64_t plasmid_trim_bytes(plasmid_store *store);
 
 /* Finds dead clients and releases their leases, handles and drafts. Returns the number of clients reaped. The core
@@ -1778,42 +1737,6 @@ PLASMID_API int32_t plasmid_test_hold_lock(plasmid_store *store, uint32_t ms);
 /* Kills this process (SIGKILL) when it reaches the named failpoint for the `nth` time. The prefix "stop:" stops it
  * instead (SIGSTOP). Errors: PLATFORM in release builds. */
 PLASMID_API int32_t plasmid_test_crash_at(const char *point, uint32_t nth);
-
-/* ---- names from the first release ---------------------------------------------------------------
- * Deprecated aliases. Each calls the function named in its comment. */
-
-typedef plasmid_write_fault plasmid_stray_row;
-
-/* Deprecated alias of plasmid_retain. */
-PLASMID_API int32_t plasmid_hold(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
-/* Deprecated alias of plasmid_lease_nonblocking. */
-PLASMID_API int32_t plasmid_lease_at_hand(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
-                                          uint32_t d);
-/* Deprecated alias of plasmid_lease_private. */
-PLASMID_API int32_t plasmid_lease_apart(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
-                                        uint32_t d);
-/* Deprecated alias of plasmid_touch. */
-PLASMID_API int32_t plasmid_refresh(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
-                                    uint32_t d);
-/* Deprecated alias of plasmid_holders_of. */
-PLASMID_API int32_t plasmid_holds(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
-                                  plasmid_hold_row *rows, uint32_t limit);
-/* Deprecated alias of plasmid_write_fault_count. */
-PLASMID_API const uint32_t *plasmid_turned(plasmid_store *store);
-/* Deprecated alias of plasmid_next_write_fault. */
-PLASMID_API int32_t plasmid_stray(plasmid_store *store, plasmid_stray_row *row);
-/* Deprecated alias of plasmid_spill. */
-PLASMID_API int32_t plasmid_spill_out(plasmid_store *store, uint64_t bytes);
-/* Deprecated alias of plasmid_restore_poll. */
-PLASMID_API int32_t plasmid_restore_look(plasmid_store *store, uint32_t order);
-/* Deprecated alias of plasmid_compact. */
-PLASMID_API int32_t plasmid_tidy(plasmid_store *store);
-/* Deprecated alias of plasmid_wait_space. */
-PLASMID_API int32_t plasmid_wait_room(plasmid_store *store, uint32_t timeout_ms);
-/* Deprecated alias of plasmid_watch_space. */
-PLASMID_API int32_t plasmid_watch_room(plasmid_store *store);
-/* Deprecated. Calls plasmid_attach_buffer if `leaving` is 0, and otherwise fails with INVALID. */
-PLASMID_API int32_t plasmid_unview(plasmid_store *store, uint32_t draft, uint32_t leaving);
 
 #ifdef __cplusplus
 }

@@ -1,6 +1,7 @@
 /* functions.h - SIGNATURES of src/native/symbols.ts, written by `bun run types`. */
 // clang-format off
 #define PM_FUNCTIONS(ROW) \
+	ROW(plasmid_version, 1, i32, ()) \
 	ROW(plasmid_open, 4, i32, (ARGUMENT(ptr, 0), ARGUMENT(ptr, 1), ARGUMENT(ptr, 2), ARGUMENT(ptr, 3))) \
 	ROW(plasmid_first_capacity, 1, i64, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_raise_quota, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(u64, 1))) \
@@ -43,15 +44,14 @@
 	ROW(plasmid_set_copy_threads, 1, i32, (ARGUMENT(u32, 0))) \
 	ROW(plasmid_privatize, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(u64, 1))) \
 	ROW(plasmid_write_fault_count, 1, ptr, (ARGUMENT(ptr, 0))) \
-	ROW(plasmid_next_write_fault, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(ptr, 1))) \
 	ROW(plasmid_state, 6, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1), ARGUMENT(i32, 2), ARGUMENT(i32, 3), ARGUMENT(i32, 4), ARGUMENT(i32, 5))) \
 	ROW(plasmid_states, 4, i32, (ARGUMENT(ptr, 0), ARGUMENT(ptr, 1), ARGUMENT(i32, 2), ARGUMENT(ptr, 3))) \
 	ROW(plasmid_find, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1))) \
-	ROW(plasmid_is_reserved, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1))) \
 	ROW(plasmid_retain, 6, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1), ARGUMENT(i32, 2), ARGUMENT(i32, 3), ARGUMENT(i32, 4), ARGUMENT(i32, 5))) \
 	ROW(plasmid_release, 2, void, (ARGUMENT(ptr, 0), ARGUMENT(ptr, 1))) \
 	ROW(plasmid_share, 1, void, (ARGUMENT(f64, 0))) \
-	ROW(plasmid_sealed_bytes, 2, ptr, (ARGUMENT(f64, 0), ARGUMENT(ptr, 1))) \
+	ROW(plasmid_copy, 3, void, (ARGUMENT(ptr, 0), ARGUMENT(ptr, 1), ARGUMENT(f64, 2))) \
+	ROW(plasmid_lease_range, 4, i32, (ARGUMENT(f64, 0), ARGUMENT(ptr, 1), ARGUMENT(f64, 2), ARGUMENT(ptr, 3))) \
 	ROW(plasmid_end_use, 1, void, (ARGUMENT(f64, 0))) \
 	ROW(plasmid_confirm_view, 1, void, (ARGUMENT(f64, 0))) \
 	ROW(plasmid_context, 2, ptr, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1))) \
@@ -114,7 +114,6 @@
 	ROW(plasmid_request_collection, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_queue, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_queue_served, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(u32, 1))) \
-	ROW(plasmid_queue_busy, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_queue_try, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1))) \
 	ROW(plasmid_queue_leave, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_collection_due, 1, i32, (ARGUMENT(ptr, 0))) \
@@ -124,9 +123,6 @@
 	ROW(plasmid_collectable, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(u32, 1))) \
 	ROW(plasmid_capacity_mib, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_collectable_changes, 1, i32, (ARGUMENT(ptr, 0))) \
-	ROW(plasmid_event_count, 1, i32, (ARGUMENT(ptr, 0))) \
-	ROW(plasmid_share_id, 5, i32, (ARGUMENT(i32, 0), ARGUMENT(i32, 1), ARGUMENT(i32, 2), ARGUMENT(i32, 3), ARGUMENT(i32, 4))) \
-	ROW(plasmid_unreachable, 8, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1), ARGUMENT(i32, 2), ARGUMENT(i32, 3), ARGUMENT(i32, 4), ARGUMENT(i32, 5), ARGUMENT(i32, 6), ARGUMENT(u32, 7))) \
 	ROW(plasmid_await_resident, 3, i32, (ARGUMENT(ptr, 0), ARGUMENT(u64, 1), ARGUMENT(u32, 2))) \
 	ROW(plasmid_collection_asked, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_hint_collection, 1, i32, (ARGUMENT(ptr, 0))) \
@@ -168,6 +164,7 @@
 	ROW(plasmid_watch_requests, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_end_with, 1, i32, (ARGUMENT(i32, 0))) \
 	ROW(plasmid_output_pair, 1, i32, (ARGUMENT(ptr, 0))) \
+	ROW(plasmid_memory_file, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_redirect, 7, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1), ARGUMENT(i32, 2), ARGUMENT(i32, 3), ARGUMENT(i32, 4), ARGUMENT(i32, 5), ARGUMENT(ptr, 6))) \
 	ROW(plasmid_rehome, 7, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1), ARGUMENT(i32, 2), ARGUMENT(i32, 3), ARGUMENT(i32, 4), ARGUMENT(i32, 5), ARGUMENT(ptr, 6))) \
 	ROW(plasmid_missing, 6, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1), ARGUMENT(i32, 2), ARGUMENT(i32, 3), ARGUMENT(i32, 4), ARGUMENT(i32, 5))) \
@@ -200,7 +197,6 @@
 	ROW(plasmid_channel_adopt, 6, i32, (ARGUMENT(ptr, 0), ARGUMENT(u32, 1), ARGUMENT(u32, 2), ARGUMENT(u32, 3), ARGUMENT(u32, 4), ARGUMENT(u32, 5))) \
 	ROW(plasmid_channel_end, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1))) \
 	ROW(plasmid_channel_look, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1))) \
-	ROW(plasmid_trim, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_trim_bytes, 1, i64, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_reap, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_client_id, 1, i32, (ARGUMENT(ptr, 0))) \

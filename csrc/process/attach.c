@@ -19,11 +19,10 @@
 #include "process/housekeeping.h"
 #include "process/last_files.h"
 #include "process/segment.h"
+#include "process/sharing.h"
 #include "segment/settings/settings.h"
 #include "object/holders/large_objects.h"
 
-#define REMOVAL_ATTEMPTS 20u
-#define REMOVAL_PAUSE_NS 1000000u
 #define MARK_WAIT_NS 50000000u /* without the mark, the next open only takes longer */
 
 static int32_t allocate_counts(pm_client *client) {
@@ -47,39 +46,26 @@ static int32_t allocate_counts(pm_client *client) {
 	return pm_tokens_reserve(client) ? 0 : pm_fail_errno("allocating handles");
 }
 
-/* Acquires the first free client slot. Returns 1 on success, 0 if all slots are in use, or an error: SYSTEM,
- * NO_MEMORY. */
-static int32_t try_slots(pm_client *client) {
-	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
-		if (pm_bytelock_take(client->file.lock_fd, PM_LOCK_BYTES_AT + i) == 0) {
-			client->slot = i;
-			int32_t r = pm_lock_file_keep(client);
-			return r == 0 ? 1 : r;
-		}
-		if (errno != EAGAIN && errno != EACCES)
-			return pm_fail_errno("locking a client slot");
-	}
-	return 0;
-}
-
 static int32_t clients_full(const pm_client *client) {
 	return pm_fail(PLASMID_E_CLIENTS_FULL, "%u processes have the store open, which is its maxClients",
 	               pm_client_limit(client));
 }
 
-/* Acquires a client slot. Some stores are destroyed when their last client closes them (PLASMID_OPEN_LAST_CLOSE). For
- * those, this retries if all slots are taken, because pm_segment_destroy_if_unused briefly locks them all. */
+/* Acquires the first free client slot. Whoever locks all slots locks the gate too, so those that are taken have clients. */
 static int32_t acquire_slot(pm_client *client) {
-	uint32_t attempts = pm_is_last_close(&client->plan, client->super) ? REMOVAL_ATTEMPTS : 1;
-	for (uint32_t attempt = 0; attempt < attempts; attempt++) {
-		int32_t r = try_slots(client);
-		if (r != 0)
-			return r < 0 ? r : 0;
-		if (pm_load(&client->super->destroyed) == PM_DESTROYED)
-			return pm_fail(PLASMID_E_DESTROYED, "the store was destroyed while it was being opened");
-		if (attempts > 1)
-			pm_sleep_ns(REMOVAL_PAUSE_NS);
+	const int32_t r = pm_sharing_enter(client);
+	if (r != 0)
+		return r;
+	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
+		if (pm_bytelock_take(client->file.lock_fd, PM_LOCK_BYTES_AT + i) == 0) {
+			client->slot = i;
+			return pm_lock_file_keep(client);
+		}
+		if (errno != EAGAIN && errno != EACCES)
+			return pm_fail_errno("locking a client slot");
 	}
+	if (pm_load(&client->super->destroyed) == PM_DESTROYED)
+		return pm_fail(PLASMID_E_DESTROYED, "the store was destroyed while it was being opened");
 	return clients_full(client);
 }
 
@@ -153,7 +139,8 @@ static int32_t register_client(pm_client *client, uint64_t key) {
 			pm_store_relaxed(&record->gc_count[is_full], 0);
 		}
 		pm_store_relaxed(&record->reserving, 0);
-		pm_store_relaxed(&record->gc_epoch, client->epoch);
+		pm_store_relaxed(&record->release, PLASMID_VERSION);
+		pm_store_relaxed(&client->super->release, PLASMID_VERSION);
 		pm_store(&record->awaited_groups, 0);
 		pm_store(&record->waiting, 0);
 		pm_store(&record->state, PM_CLIENT_ACTIVE);
@@ -220,7 +207,7 @@ int32_t pm_attach(pm_client *client) {
 	if (r == 0 && pm_load(&record->state) != PM_CLIENT_FREE)
 		r = pm_reap(client, client->slot, client->epoch);
 	if (r == 0)
-		r = register_client(client, (key & ~PM_KEY_MARK_MASK) | PM_KEY_FOLLOWS_OVERFLOW);
+		r = register_client(client, key);
 	if (r != 0) {
 		/* Attaching failed. Don't mark the record as free, since the next client may still have to clean up after the
 		 * slot's previous owner. */

@@ -45,7 +45,7 @@ void pm_clean_mark_write(pm_client *client) {
 bool pm_clean_mark_is_current(const pm_client *client) {
 	pm_file_info info;
 	return pm_file_stat(pm_store_fd(client), &info) == 0 &&
-	       (pm_bytelock_held(pm_probe_fd(client), PM_LOCK_BYTES_AT, PM_MAX_CLIENTS) == 1 ||
+	       (pm_bytelock_held(pm_probe_fd(client), PM_GATE_AT, PM_ALL_LOCK_BYTES) == 1 ||
 	        info.changed_ns <= pm_load(&client->super->clean_ns));
 }
 

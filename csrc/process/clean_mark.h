@@ -3,8 +3,8 @@
  *
  * The last active client to close the store, or to exit, leaves a checksum of the superblock's counters and list heads,
  * the identities in the client records, the file's inode and the machine's boot. So nobody has to clear the mark. It no
- * longer matches after a reboot, in a copy, after damage to the superblock, or once another client has attached, even
- * one of a release that knows no marks. The mark also has the file's change time, which reveals writes by other programs.
+ * longer matches after a reboot, in a copy, after damage to the superblock, or once another client has attached.
+ * The mark also has the file's change time, which reveals writes by other programs.
  *
  * The mark says nothing about bits that flip in the tables. Those are found on use, as in a store that stays open. */
 #ifndef PM_PROCESS_CLEAN_MARK_H

@@ -13,7 +13,6 @@
 #include "platform/memory/page.h"
 #include "platform/process/process.h"
 #include "platform/process/signal.h"
-#include "segment/views/write_fault.h"
 #include "segment/settings/capacity.h"
 #include "segment/views/copy_on_write.h"
 #include "segment/views/mapping_table.h"
@@ -95,13 +94,10 @@ static bool on_write(const pm_mapping *mapping, const pm_fault *fault) {
 	if (slot == 0)
 		return false;
 	const char *reason = "";
-	if (pm_load(&client->write_faults.trap) == 0) {
+	if (pm_load(&client->views.trap) == 0) {
 		bool has_own_pages = disk || pm_mapping_owns_pages(client, slot);
-		if (has_own_pages && pm_mapping_copy_on_write(mapping, slot) == 0) {
-			if (pm_write_fault_note(client, slot))
-				pm_notifier_wake(client);
+		if (has_own_pages && pm_mapping_copy_on_write(mapping, slot) == 0)
 			return true;
-		}
 		reason = has_own_pages ? ", and no memory for a copy of its pages" : ", which shares its pages with other objects";
 	}
 	report_write(client, slot, reason);

@@ -19,7 +19,7 @@
 #include "object/space/free_pages.h"
 #include "process/housekeeping.h"
 #include "spill/io_thread.h"
-#include "segment/views/write_fault.h"
+#include "segment/views/idle_mappings.h"
 #include "object/holders/token.h"
 #include "segment/wait/waiters.h"
 
@@ -29,10 +29,17 @@
 #define LINGER_NS 500000000ull
 #define COMPACT_DELAY_NS 500000000ull /* compaction waits this long, so that dead spill files can be reused first */
 
+void pm_notify_send(plasmid_store *store) {
+	const pm_client *client = store->client;
+	store->wake_failed =
+			store->wake_socket_name != 0 &&
+			!pm_wake_socket_send(pm_wake_sender_fd(client), store->wake_socket_name, client->notifier.wake_key);
+}
+
 static void notify_store(plasmid_store *store, uint32_t events) {
 	__atomic_fetch_or(&store->events, events, __ATOMIC_SEQ_CST);
 	if (pm_exchange(&store->wake_sent, 1) == 0)
-		pm_wake_socket_send(pm_wake_sender_fd(store->client), store->wake_socket_name, store->client->notifier.wake_key);
+		pm_notify_send(store);
 }
 
 /* Returns whether any event loop is armed, i.e. waiting to be woken. A loop that was just woken does not count until it
@@ -76,6 +83,8 @@ static void notify_stores(pm_client *client, bool woken) {
 	pm_mutex_lock(&pm_registry_mutex);
 	for (plasmid_store *store = client->stores.first; store != NULL; store = store->next) {
 		uint32_t events = common;
+		if (store->wake_failed)
+			pm_notify_send(store);
 		/* Set the WAKE event before clearing `armed` (the loop's waiting flag). In the other order, the event loop could
 		 * see neither and conclude that no wake-up is coming. */
 		if (woken && pm_load(&store->armed) != 0) {
@@ -86,8 +95,6 @@ static void notify_stores(pm_client *client, bool woken) {
 		if ((pm_load(&super->destroyed) == PM_DESTROYED || pm_load(&client->refused) != 0) &&
 		    pm_exchange(&store->destroyed_reported, 1) == 0)
 			events |= PLASMID_EVENT_DESTROYED;
-		if (pm_write_fault_pending(client))
-			events |= PLASMID_EVENT_STRAY;
 		if (events != 0)
 			notify_store(store, events);
 	}
@@ -240,6 +247,7 @@ static void *run(void *argument) {
 		if (!is_drained || seen != last_seen || !lane_keeps_up(client))
 			is_drained = drain(client);
 		last_seen = seen;
+		pm_idle_mappings_expire(client);
 		bool finished = pm_load(&client->closing) != 0 || pm_reaped_alive(client);
 		bool loop_waiting = !finished && pm_load(&record->loop_waiting) != 0;
 		/* In a server process, this thread always checks for dead clients, even if no event loop is waiting. The server's

@@ -19,6 +19,10 @@ void pm_prefault(pm_client *client, uint64_t at, uint64_t bytes);
  * after adding or removing a store or its wake socket. The caller holds the registry mutex. */
 void pm_notify_sockets_changed(pm_client *client);
 
+/* Sends a datagram to the store's event loop, if it has a socket. If that fails, the notifier thread tries again on each
+ * pass, because later events send none. The caller holds the registry mutex. */
+void pm_notify_send(plasmid_store *store);
+
 /* Marks the store's event loop as waiting for a wake-up. The next wake-up clears the mark. */
 void pm_notify_arm(plasmid_store *store);
 

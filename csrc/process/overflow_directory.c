@@ -13,18 +13,6 @@
 
 #define INDEX PM_OVERFLOW_DIRECTORY
 
-/* Release 0.7 reads the path only once. */
-static bool do_all_follow(const pm_client *client) {
-	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
-		const pm_client_record *record = &client->records[i];
-		if (pm_load(&record->state) != PM_CLIENT_FREE &&
-		    (pm_load_relaxed(&record->wake_key) & PM_KEY_MARK_MASK) != PM_KEY_FOLLOWS_OVERFLOW &&
-		    pm_client_alive(client, i, pm_load(&record->epoch)))
-			return false;
-	}
-	return true;
-}
-
 static bool is_being_written(const pm_client *client) {
 	for (uint32_t i = 1; i < PM_SPILL_FILES; i++)
 		if (client->spill_files[i].state == PM_FILE_WRITING)
@@ -51,7 +39,7 @@ void pm_overflow_describe(pm_client *client, plasmid_overflow_place *place) {
 		else
 			place->lost_bytes += file->bytes;
 	}
-	place->is_fixed = place->bytes != 0 || is_being_written(client) || !do_all_follow(client);
+	place->is_fixed = place->bytes != 0 || is_being_written(client);
 }
 
 int32_t pm_overflow_renew(pm_client *client, const char *directory, uint64_t limit, bool is_shared) {

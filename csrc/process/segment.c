@@ -20,11 +20,13 @@
 #include "process/migrate/migrate.h"
 #include "process/segment_plan.h"
 #include "process/segment_settings.h"
+#include "process/sharing.h"
 #include "process/store_directory.h"
 #include "segment/settings/capacity.h"
 #include "segment/client/descriptors.h"
 #include "segment/pages/map_for_write.h"
 #include "segment/layout/table_offsets.h"
+#include "segment/views/idle_mappings.h"
 #include "segment/views/mapping_table.h"
 #include "segment/wait/waiters.h"
 #include "spill/directories/directories.h"
@@ -102,6 +104,7 @@ static int32_t map(pm_client *client, const pm_plan *plan, uint64_t capacity) {
 
 void pm_segment_close(pm_client *client) {
 	pm_segment_leave_spill(client);
+	pm_idle_mappings_drop(client);
 	pm_mappings_close(client);
 	pm_map_for_write_close(client);
 	unmap(client);
@@ -109,14 +112,13 @@ void pm_segment_close(pm_client *client) {
 }
 
 bool pm_segment_destroy_if_unused(pm_client *client) {
-	uint32_t count = client->plan.max_clients;
 	if (client->base == NULL || client->records == NULL || !pm_is_last_close(&client->plan, client->super) ||
-	    pm_bytelock_take_all(client->file.fd, PM_LOCK_BYTES_AT, count) != 0)
+	    pm_bytelock_take_all(client->file.fd, PM_GATE_AT, PM_ALL_LOCK_BYTES) != 0)
 		return false;
 	/* We hold the locks of all client slots, so no process has the store open. A process that is opening it right now
 	 * will find it destroyed. */
 	pm_segment_destroy(client);
-	pm_bytelock_drop_all(client->file.fd, PM_LOCK_BYTES_AT, count);
+	pm_bytelock_drop_all(client->file.fd, PM_GATE_AT, PM_ALL_LOCK_BYTES);
 	return true;
 }
 
@@ -126,7 +128,10 @@ int32_t pm_segment_abort_open(pm_client *client, int32_t error) {
 	const int32_t cause = plasmid_cause();
 	pm_segment_destroy_if_unused(client);
 	pm_segment_close(client);
-	return pm_caused_by(cause, pm_fail(error, "%s", detail));
+	/* A file with the wrong owner or mode may be a good store, and its message has other advice. */
+	bool is_invalid = error == PLASMID_E_BAD_SEGMENT && cause != EPERM;
+	const char *advice = is_invalid ? ": check the file, and remove it if it does not belong there" : "";
+	return pm_caused_by(cause, pm_fail(error, "%s%s", detail, advice));
 }
 
 /* Records the device and inode number of the store's file, which the caller has just opened or created. */
@@ -246,9 +251,9 @@ static int open_named(int dir_fd, const pm_client *client) {
 	return pm_file_open(dir_fd, pm_store_file_name(client), PM_OPEN_WRITE | PM_OPEN_NOFOLLOW);
 }
 
-/* Converts a store with an older layout, holding the directory lock. Other processes that open the store meanwhile
- * close its file and wait for that lock. Sets *retry on success. */
-static int32_t convert(pm_client *client, int dir_fd, bool *retry) {
+/* Converts an earlier release's store to this layout and sharing number, holding the directory lock. Other processes that
+ * open the store meanwhile close its file and wait for that lock. Sets *retry on success. */
+static int32_t take_over(pm_client *client, int dir_fd, bool *retry) {
 	pm_store_directory locked;
 	pm_fd_close(client->file.fd);
 	client->file.fd = -1;
@@ -260,21 +265,28 @@ static int32_t convert(pm_client *client, int dir_fd, bool *retry) {
 		r = identify(client);
 	if (client->file.fd >= 0 && r == 0)
 		r = pm_migrate(client->file.fd, client->file.path, client->lock_timeout_ns);
+	if (client->file.fd >= 0 && r == 0)
+		r = pm_sharing_take_over(client->file.fd, client->file.path, client->lock_timeout_ns);
 	*retry = r == 0;
 	pm_store_directory_unlock(&locked);
 	return r;
 }
 
 /* Validates and maps an existing store. Sets *retry if the caller must open the file again, because the store had been
- * destroyed or was just converted from an older layout. */
-static int32_t open_existing(pm_client *client, int dir_fd, bool as_is, bool *retry) {
+ * destroyed or was just taken over. */
+static int32_t open_existing(pm_client *client, int dir_fd, uint32_t flags, bool *retry) {
+	const bool as_is = (flags & PLASMID_OPEN_AS_IS) != 0;
 	pm_superblock super;
 	int32_t r = identify(client);
 	if (r == 0)
 		r = pm_superblock_read(client->file.fd, &super);
 	if (r == PLASMID_E_VERSION && pm_migrate_supports(&super.plan))
-		return as_is ? pm_fail(r, "the store was created by an older version and has not been converted yet")
-		             : convert(client, dir_fd, retry);
+		return as_is ? pm_migrate_refuse(client->file.fd, client->file.path) : take_over(client, dir_fd, retry);
+	if (r == 0 && super.plan.sharing != PM_SHARING && super.destroyed != PM_DESTROYED &&
+	    (flags & PM_OPEN_ANY_SHARING) == 0)
+		return as_is || super.plan.sharing > PM_SHARING
+		           ? pm_sharing_refuse_store(client->file.fd, client->file.path, &super)
+		           : take_over(client, dir_fd, retry);
 	uint64_t capacity = r == 0 ? pm_capacity_of(&super.plan, super.capacity) : 0;
 	if (r == 0)
 		r = map(client, &super.plan, capacity != 0 ? capacity : super.plan.capacity);
@@ -296,7 +308,7 @@ static int32_t open_once(const char *directory, int dir_fd, const plasmid_option
                          bool *retry) {
 	client->file.fd = open_named(dir_fd, client);
 	if (client->file.fd >= 0)
-		return open_existing(client, dir_fd, (options->flags & PLASMID_OPEN_AS_IS) != 0, retry);
+		return open_existing(client, dir_fd, options->flags, retry);
 	if (errno == ELOOP)
 		return pm_fail(PLASMID_E_BAD_SEGMENT, "%s is a symbolic link", client->file.path);
 	if (errno == EISDIR)
@@ -339,10 +351,7 @@ static int32_t cannot_use(const char *directory) {
 	pm_file_info info;
 	bool exists = pm_file_stat_at(PM_WORKING_DIRECTORY, directory, &info) == 0;
 	if (exists && (error == EPERM || error == EACCES) && info.user != pm_user_id())
-		return pm_fail(PLASMID_E_BAD_SEGMENT,
-		               "the directory %s belongs to user %u and not to this user (%u): choose another one with the option "
-		               "`directory` or PLASMID_DIRECTORY, or have user %u or root remove it",
-		               directory, info.user, pm_user_id(), info.user);
+		return pm_fail_owner("directory", directory, info.user);
 	if (exists && error == EPERM)
 		return pm_fail(PLASMID_E_BAD_SEGMENT, "other users can write to the directory %s (mode %03o): chmod go-w %s",
 		               directory, info.mode, directory);
@@ -410,8 +419,10 @@ int32_t pm_segment_remove(pm_client *client) {
 		return r;
 	if (pm_file_stat_at(at.dir_fd, pm_store_file_name(client), &info) != 0)
 		r = pm_fail_errno("checking the store's file");
-	else if (info.user != pm_user_id() || info.type == PM_TYPE_DIRECTORY)
-		r = pm_fail(PLASMID_E_BAD_SEGMENT, "%s is not a file owned by this user", client->file.path);
+	else if (info.user != pm_user_id())
+		r = pm_fail_owner("file", client->file.path, info.user);
+	else if (info.type == PM_TYPE_DIRECTORY)
+		r = pm_fail(PLASMID_E_BAD_SEGMENT, "%s is a directory", client->file.path);
 	if (r == 0 && info.type == PM_TYPE_FILE)
 		destroy_old_layout(client, at.dir_fd);
 	if (r == 0 && pm_file_remove(at.dir_fd, pm_store_file_name(client)) != 0)

@@ -7,6 +7,10 @@
 
 #include "segment/client/client.h"
 
+/* A flag for pm_segment_open, beside those of plasmid.h: opens a store with any sharing number, and leaves that as it is.
+ * The client cannot attach then, but can destroy the store. */
+#define PM_OPEN_ANY_SHARING (1u << 31)
+
 /* Builds the path of a store's file and sets *path to it; the caller must free it. On error (BAD_NAME, NO_MEMORY),
  * *path is unchanged. */
 int32_t pm_segment_path(const char *directory, const char *name, char **path);

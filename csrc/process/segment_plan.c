@@ -1,5 +1,6 @@
 #include "process/segment_plan.h"
 
+#include <errno.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -35,8 +36,8 @@ int32_t pm_pages_too_large(uint32_t page) {
 
 int32_t pm_unreleased_layout(uint32_t version) {
 	return pm_fail(PLASMID_E_VERSION,
-	               "the store has layout %u from an unreleased build: only that build can read it, but Store.destroy() "
-	               "can remove it",
+	               "the store has layout %u from an unreleased build: only that build can read it, but "
+	               "`plasmid destroy` can remove it",
 	               version);
 }
 
@@ -86,7 +87,7 @@ static void fit_limit(pm_plan *plan) {
 }
 
 /* Loosens the plan for the settings that nobody chose. Its capacity is the lowest that the store can get. Its object
- * limit is the one that clients of 0.3 apply, which must not be below any that the store adopts. */
+ * limit applies if the record of settings is corrupt, so it must not be below any that the store adopts. */
 static void leave_room(pm_plan *plan, const pm_settings *settings) {
 	pm_plan loose = *plan;
 	if (settings->capacity == 0)
@@ -125,7 +126,8 @@ int32_t pm_plan_describe(const plasmid_options *options, uint64_t file_system_by
 	if (pm_page_bytes() > PM_HEAP_ALIGNMENT)
 		return pm_pages_too_large(PM_HEAP_ALIGNMENT);
 	plan->magic = PM_MAGIC;
-	plan->version = PM_LAYOUT_VERSION;
+	plan->layout = PM_LAYOUT_VERSION;
+	plan->sharing = PM_SHARING;
 	plan->page = pm_page_bytes() > PM_PAGE ? (uint32_t)pm_page_bytes() : PM_PAGE;
 	plan->fingerprint = pm_fingerprint();
 	plan->capacity = capacity;
@@ -182,25 +184,42 @@ static bool is_valid_length(const pm_superblock *super, uint64_t bytes) {
 	return bytes >= expected_length(super) && bytes <= max && (bytes - plan->file_bytes) % PM_PAGE == 0;
 }
 
+int32_t pm_fail_owner(const char *kind, const char *path, uint32_t user) {
+	return pm_caused_by(EPERM,
+	                    pm_fail(PLASMID_E_BAD_SEGMENT,
+	                            "the %s %s belongs to user %u and not to this user (%u): run as its owner, with sudo -u "
+	                            "'#%u', or choose another directory with PLASMID_DIRECTORY or the option `directory`",
+	                            kind, path, user, pm_user_id(), user));
+}
+
 int32_t pm_superblock_read(int fd, pm_superblock *super) {
 	const pm_plan *plan = &super->plan;
 	pm_file_info info;
 	if (pm_file_stat(fd, &info) != 0)
 		return pm_fail_errno("checking the store's file");
-	if (info.type != PM_TYPE_FILE || info.user != pm_user_id() || (info.mode & 077) != 0)
-		return pm_fail(PLASMID_E_BAD_SEGMENT, "the file is not a regular file private to this user (mode 0600)");
+	if (info.type != PM_TYPE_FILE)
+		return pm_fail(PLASMID_E_BAD_SEGMENT, "the file is not a regular file");
+	if (info.user != pm_user_id())
+		return pm_fail_owner("file", "of the store", info.user);
+	if ((info.mode & 077) != 0)
+		return pm_caused_by(
+				EPERM, pm_fail(PLASMID_E_BAD_SEGMENT,
+		                   "the file is not private to this user (mode %03o): if you trust its contents, chmod 600 it",
+		                   info.mode));
 	if (info.bytes < sizeof *super || pm_file_read(fd, super, sizeof *super, 0) != 0)
 		return pm_fail(PLASMID_E_BAD_SEGMENT, "the file is too short for a store: %lld bytes", (long long)info.bytes);
 	if (plan->magic != PM_MAGIC)
 		return pm_fail(PLASMID_E_BAD_SEGMENT, "the file is not a store (wrong magic number)");
-	if (pm_version_has_late_spill(plan->version))
-		super->plan.version = PM_LAYOUT_VERSION;
-	if (plan->version > PM_LAYOUT_VERSION)
-		return pm_fail(PLASMID_E_VERSION, "the store has layout %u of a newer version; this one knows layouts up to %u",
-		               plan->version, PM_LAYOUT_VERSION);
-	if (plan->version != PM_LAYOUT_VERSION || plan->fingerprint != pm_fingerprint() || plan->page < PM_PAGE ||
+	if (pm_version_has_late_spill(plan->layout))
+		super->plan.layout = PM_LAYOUT_VERSION;
+	if (plan->layout > PM_LAYOUT_VERSION)
+		return pm_fail(PLASMID_E_VERSION,
+		               "the store has layout %u of a newer version, and this one knows layouts up to %u. Upgrade this "
+		               "process, or give it another directory",
+		               plan->layout, PM_LAYOUT_VERSION);
+	if (plan->layout != PM_LAYOUT_VERSION || plan->fingerprint != pm_fingerprint() || plan->page < PM_PAGE ||
 	    plan->page % PM_PAGE != 0)
-		return pm_unreleased_layout(plan->version);
+		return pm_unreleased_layout(plan->layout);
 	if (plan->seal != pm_plan_checksum(plan))
 		return pm_fail(PLASMID_E_BAD_SEGMENT, "the superblock's checksum is wrong");
 	if (plan->page < pm_page_bytes())

@@ -17,6 +17,9 @@ int32_t pm_plan_describe(const plasmid_options *options, uint64_t file_system_by
  * growth, which use no memory until they are needed. */
 uint32_t pm_plan_slots(const pm_plan *plan, uint64_t objects);
 
+/* Fails with BAD_SEGMENT and the cause EPERM, for a file or directory of another user. */
+int32_t pm_fail_owner(const char *kind, const char *path, uint32_t user);
+
 /* Reads a file's superblock and validates every field that bounds a memory access. Errors: BAD_SEGMENT, VERSION,
  * PLATFORM, SYSTEM. */
 int32_t pm_superblock_read(int fd, pm_superblock *super);

@@ -117,7 +117,7 @@ static int32_t add_directories(pm_client *client, const pm_settings *settings) {
 	if (r != 0)
 		return r;
 	/* Every client does this, because the one that published the settings may have died. */
-	pm_store(&client->super->plan.version, spills && overflows ? PM_VERSION_SPILL_AFTER_OVERFLOW : PM_VERSION_LATE_SPILL);
+	pm_store(&client->super->plan.layout, spills && overflows ? PM_VERSION_SPILL_AFTER_OVERFLOW : PM_VERSION_LATE_SPILL);
 	if (client->spill == NULL)
 		bind_late_spill(client, &plan);
 	pm_store(&client->plan.spill_directories, spills ? settings->spill_directories : 0);
@@ -128,7 +128,7 @@ static int32_t add_directories(pm_client *client, const pm_settings *settings) {
 /* ---- changing the overflow directory ---------------------------------------------------------- */
 
 /* The spill settings of a store that only overflows; see PM_SETTINGS_OVERFLOW_ONLY. */
-static int32_t spill_for_older(const char *directory, pm_spill *spill) {
+static int32_t overflow_only_spill(const char *directory, pm_spill *spill) {
 	const plasmid_options options = {
 			.spill_folders = (uint64_t)(uintptr_t)directory, .spill_count = 1, .spill_limit = NO_FILE_FITS};
 	return pm_directories_parse(&options, spill);
@@ -161,7 +161,7 @@ static void announce_overflow(pm_client *client, pm_settings *settings) {
 		memcpy(current, next, offsetof(pm_overflow_settings, check));
 		pm_store(&current->check, next->check);
 	}
-	if (!is_intact(current) || spill_for_older(current->directory, &spill) != 0)
+	if (!is_intact(current) || overflow_only_spill(current->directory, &spill) != 0)
 		return;
 	pm_store(&next->check, 0);
 	memcpy(table_at(client, plan.spill_at), &spill, offsetof(pm_spill, numbers));
@@ -171,7 +171,7 @@ static void announce_overflow(pm_client *client, pm_settings *settings) {
 }
 
 static int32_t parse_overflow(const char *directory, uint64_t limit, pm_spill *spill, pm_overflow_settings *overflow) {
-	const int32_t r = spill_for_older(directory, spill);
+	const int32_t r = overflow_only_spill(directory, spill);
 	*overflow = (pm_overflow_settings){.limit = limit};
 	memcpy(overflow->directory, spill->directories[0], PM_SPILL_PATH);
 	overflow->check = pm_directories_overflow_checksum(overflow);
@@ -222,7 +222,7 @@ int32_t pm_segment_refresh_settings(pm_client *client) {
 int32_t pm_segment_open_settings(pm_client *client) {
 	int32_t r = client->spill != NULL ? copy_spill_settings(client, client->plan.spill_at, client->plan.spill_sum) : 0;
 	/* Read before the record, because it is written after it. */
-	const bool has_late_spill = r == 0 && pm_version_has_late_spill(pm_load(&client->super->plan.version));
+	const bool has_late_spill = r == 0 && pm_version_has_late_spill(pm_load(&client->super->plan.layout));
 	if (r == 0)
 		r = pm_segment_load_settings(client);
 	if (r == 0 && has_late_spill && client->spill == NULL)

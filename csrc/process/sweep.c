@@ -31,7 +31,7 @@ enum condition {
 
 /* Checks cheaply (four system calls) whether a store is abandoned or destroyed, which counts as ENDED. The answer may
  * be stale, so the caller checks again under a lock before it removes the store. Reads only fields that all layouts
- * share. */
+ * share. The store of a later release counts as LIVE, because that release decides when it ends. */
 static enum condition check_store(int dir_fd, const char *file) {
 	pm_file_info info;
 	pm_superblock super;
@@ -41,10 +41,11 @@ static enum condition check_store(int dir_fd, const char *file) {
 	const pm_plan *plan = &super.plan;
 	bool ours = pm_file_stat(fd, &info) == 0 && info.type == PM_TYPE_FILE && info.user == pm_user_id() &&
 	            pm_file_read(fd, &super, offsetof(pm_superblock, tombstones), 0) == 0 && plan->magic == PM_MAGIC;
-	bool current = ours && (plan->version == PM_LAYOUT_VERSION || pm_version_has_late_spill(plan->version));
+	bool current = ours && plan->sharing <= PM_SHARING &&
+	               (plan->layout == PM_LAYOUT_VERSION || pm_version_has_late_spill(plan->layout));
 	bool older = ours && pm_migrate_supports(plan);
 	bool unused = (current ? pm_is_last_close(plan, &super) : older && (plan->flags & PLASMID_OPEN_LAST_CLOSE) != 0) &&
-	              pm_bytelock_held(fd, PM_LOCK_BYTES_AT, PM_MAX_CLIENTS) == 0;
+	              pm_bytelock_held(fd, PM_GATE_AT, PM_ALL_LOCK_BYTES) == 0;
 	pm_fd_close(fd);
 	if (older && unused)
 		return ENDED_OLD_LAYOUT;
@@ -56,7 +57,7 @@ static bool remove_old_layout(pm_client *client) {
 	int fd = pm_file_open(PM_WORKING_DIRECTORY, client->file.path, PM_OPEN_WRITE | PM_OPEN_NOFOLLOW | PM_OPEN_NONBLOCK);
 	if (fd < 0)
 		return false;
-	bool ended = pm_bytelock_take_all(fd, PM_LOCK_BYTES_AT, PM_MAX_CLIENTS) == 0 && pm_segment_remove(client) == 0;
+	bool ended = pm_bytelock_take_all(fd, PM_GATE_AT, PM_ALL_LOCK_BYTES) == 0 && pm_segment_remove(client) == 0;
 	pm_fd_close(fd);
 	return ended;
 }
@@ -72,7 +73,7 @@ static uint32_t remove_orphans(const pm_client *client, uint32_t max_entries) {
  * spill directories. Bit 0 of the result is set if the store was removed; the higher bits count the subdirectories
  * removed. */
 static int32_t sweep_store(const char *directory, const char *name, enum condition condition) {
-	plasmid_options options = {.flags = PLASMID_OPEN_EXISTING | PLASMID_OPEN_AS_IS};
+	plasmid_options options = {.flags = PLASMID_OPEN_EXISTING | PLASMID_OPEN_AS_IS | PM_OPEN_ANY_SHARING};
 	pm_client *client = calloc(1, sizeof *client);
 	int32_t result = 0;
 	if (client == NULL)

@@ -49,7 +49,7 @@ typedef struct pm_io_thread {
 
 static int32_t lease_locked(pm_client *client, order *it, uint32_t slot, bool *locked) {
 	if (pm_oversize(client, pm_entry_at(client, slot)))
-		return pm_oversize_lease(client, slot, it->store, &it->token, locked);
+		return pm_oversize_lease(client, slot, it->store, false, &it->token, locked);
 	it->token = pm_token_take(client, PM_TOKEN_LEASE, slot, it->store);
 	if (it->token == 0)
 		return pm_fail(PLASMID_E_NO_MEMORY, "out of memory while creating a lease");

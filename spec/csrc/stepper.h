@@ -80,7 +80,7 @@ static inline uint32_t later_of(uint32_t end, uint64_t span) {
 /* Includes the tables that a store gets when it overflows. */
 static inline pm_plan plan_of(const segment_view *view) {
 	pm_plan plan = view->super->plan;
-	if (pm_version_has_late_spill(plan.version))
+	if (pm_version_has_late_spill(plan.layout))
 		pm_plan_add_spill(&plan, 0);
 	return plan;
 }

@@ -64,6 +64,23 @@ __attribute__((destructor)) static void remove_test_directory(void) {
 
 #define REF(ref) (ref).slot, (ref).id[0], (ref).id[1], (ref).id[2], (ref).id[3]
 
+/* Returns 0 or an error code, because the number of bytes may not fit the type of other results. */
+static inline int32_t trim_store(plasmid_store *store) {
+	const int64_t bytes = plasmid_trim_bytes(store);
+	return bytes < 0 ? (int32_t)bytes : 0;
+}
+
+/* Like plasmid_put_small, but the object stays after its handle, until it is evicted. */
+static inline int32_t put_evictable(plasmid_store *store, uint32_t bytes) {
+	plasmid_exchange *exchange = plasmid_exchange_of(store);
+	plasmid_item item = {.inband = (uint64_t)(uintptr_t)exchange->data, .inband_bytes = bytes};
+	const int32_t r = plasmid_put_many(store, &item, 1);
+	if (r != 0)
+		return r;
+	exchange->ref = item.ref;
+	return (int32_t)item.token;
+}
+
 static inline uint32_t roll(uint64_t *state) {
 	*state = *state * 6364136223846793005ull + 1442695040888963407ull;
 	return (uint32_t)(*state >> 33);

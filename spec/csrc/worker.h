@@ -7,6 +7,7 @@
 #include "promised.h"
 
 #define KEPT 24
+#define NAMES 16u
 #define BUFFER_WORDS (48u << 10) /* up to 192 KiB */
 
 typedef struct kept {
@@ -32,7 +33,7 @@ static inline void worker_begin(worker *w, plasmid_store *store, uint64_t seed) 
 	w->random = seed * 0x9e3779b97f4a7c15ull + 1;
 	plasmid_stats stats;
 	WELL(plasmid_stats_of(store, &stats));
-	w->spills = stats.spill_folders > 0;
+	w->spills = stats.spill_directories > 0;
 	w->buffer = malloc(BUFFER_WORDS * sizeof(uint32_t));
 	CHECK(w->buffer != NULL);
 }
@@ -74,11 +75,12 @@ static inline void let_go(worker *w, kept *at) {
 	memset(at, 0, sizeof *at);
 }
 
-static inline void keep(worker *w, plasmid_ref ref, uint32_t token) {
+static inline kept *keep(worker *w, plasmid_ref ref, uint32_t token) {
 	kept *at = any_kept(w);
 	let_go(w, at);
 	at->ref = ref;
 	at->context = plasmid_context(w->store, token);
+	return at;
 }
 
 /* A put found no space. The next one may succeed. */
@@ -97,6 +99,16 @@ static inline void put_small(worker *w) {
 	make_space(w, r);
 	if (r > 0)
 		keep(w, w->exchange->ref, (uint32_t)r);
+}
+
+/* One of the lifetimes that the packages ask for. Only small objects are pinned, because their pins may never end. */
+static inline uint32_t any_lifetime(worker *w, int is_named, uint32_t words) {
+	const uint32_t choice = roll(&w->random) % 8;
+	if (choice < 3 || (is_named && words > 512))
+		return 0;
+	if (choice == 3 && words <= 512)
+		return PLASMID_ITEM_PIN | PLASMID_ITEM_TRANSIENT;
+	return is_named ? PLASMID_ITEM_PIN_NAME : PLASMID_ITEM_TRANSIENT;
 }
 
 /* With a name, a buffer, contained refs, or none of them. */
@@ -119,14 +131,15 @@ static inline void put_large(worker *w) {
 			refs[item.reference_count++] = at->ref;
 	}
 	if (seed % 2 == 0) {
-		item.name_bytes = (uint32_t)snprintf(name, sizeof name, "n/%u", roll(&w->random) % 16);
+		item.name_bytes = (uint32_t)snprintf(name, sizeof name, "n/%u", roll(&w->random) % NAMES);
 		item.flags = seed % 8 == 0 ? PLASMID_ITEM_REPLACE : 0;
 	}
+	item.flags |= any_lifetime(w, item.name_bytes != 0, words);
 	int32_t r = plasmid_put_many(w->store, &item, 1);
 	ALLOWED(r);
 	make_space(w, r);
 	if (r == 0)
-		keep(w, item.ref, item.token);
+		keep(w, item.ref, item.token)->pins = (item.flags & PLASMID_ITEM_PIN) != 0;
 }
 
 static inline void draft(worker *w) {
@@ -135,7 +148,8 @@ static inline void draft(worker *w) {
 	plasmid_item item = {.inband = (uint64_t)(uintptr_t)&seed,
 	                     .inband_bytes = 4,
 	                     .buffers = (uint64_t)(uintptr_t)&span,
-	                     .buffer_count = 1};
+	                     .buffer_count = 1,
+	                     .flags = any_lifetime(w, 0, words)};
 	int32_t r = plasmid_create(w->store, &item);
 	ALLOWED(r);
 	make_space(w, r);
@@ -149,7 +163,7 @@ static inline void draft(worker *w) {
 	} else if (seed % 3 == 1) {
 		int32_t token = plasmid_seal(w->store, (uint32_t)r);
 		WELL(token);
-		keep(w, w->exchange->ref, (uint32_t)token);
+		keep(w, w->exchange->ref, (uint32_t)token)->pins = (item.flags & PLASMID_ITEM_PIN) != 0;
 	}
 	plasmid_release(NULL,
 	                (void *)(uintptr_t)item.context); /* releasing a draft that is neither sealed nor aborted aborts it */
@@ -240,7 +254,7 @@ static inline void look_at(worker *w, plasmid_ref ref) {
 }
 
 static inline void look_by_name(worker *w) {
-	int bytes = snprintf((char *)w->exchange->name, PLASMID_NAME_BYTES, "n/%u", roll(&w->random) % 16);
+	int bytes = snprintf((char *)w->exchange->name, PLASMID_NAME_BYTES, "n/%u", roll(&w->random) % NAMES);
 	int32_t r = plasmid_find(w->store, (uint32_t)bytes);
 	ALLOWED(r);
 	if (r == 0)

@@ -48,7 +48,6 @@ int main(int count, char **) {
 	check<wait_space>("wait_space");
 	check<awaited_groups>("awaited_groups");
 	check<mapping_row>("mapping_row");
-	check<write_fault>("write_fault");
 	check<removed_pages>("removed_pages");
 	check<waiting_loop>("waiting_loop");
 	check<loop_events>("loop_events");

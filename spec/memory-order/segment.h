@@ -319,38 +319,6 @@ struct mapping_row : rl::test_suite<mapping_row, 2> {
 	}
 };
 
-/* A fault handler records two writes in a ring with one record, while another thread reports them. */
-struct write_fault : rl::test_suite<write_fault, 2> {
-	static const int barriers = 3;
-	word<int> noted, reported, number;
-	rl::var<int> record;
-
-	void before() {
-		store(noted, 0);
-		store(reported, 0);
-		store(number, 0);
-		record($) = 0;
-	}
-	void thread(unsigned index) {
-		for (int i = 0; i < 2; i++)
-			index == 0 ? note() : report();
-	}
-	void note() {
-		int next = load(noted);
-		if (next - (missing == 1 ? load_relaxed(reported) : load(reported)) >= 1 || !cas(noted, next, next + 1))
-			return;
-		record($) = next + 1;
-		missing == 2 ? store_relaxed(number, next + 1) : store(number, next + 1);
-	}
-	void report() {
-		int next = load(reported);
-		if (next == load(noted) || (missing == 3 ? load_relaxed(number) : load(number)) != next + 1)
-			return;
-		RL_ASSERT(record($) == next + 1);
-		cas(reported, next, next + 1);
-	}
-};
-
 /* A thread commits pages and leases an object there, while the fault of a reader without the lock maps zeros in their
  * place, because the pages were not there. */
 struct removed_pages : rl::test_suite<removed_pages, 2> {

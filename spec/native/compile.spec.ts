@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { cpSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { hostTarget, targetName } from "../../src/native/platform.ts";
+import { targetName } from "../../src/native/platform.ts";
 import { temporaryFolder } from "../support/program.ts";
 
 /** Copies the package without a built core, as a git dependency has it. */
@@ -69,5 +69,5 @@ test("the first use of a package without a core compiles the core, even in two p
   expect(await run()).toEqual({ stdout: "[1,2]", lines: [] });
 
   // A bundler finds the core in the package.
-  expect(existsSync(join(copy, "prebuilds", targetName(hostTarget()), "libplasmid.so"))).toBe(true);
+  expect(existsSync(join(copy, "prebuilds", targetName(), "libplasmid.so"))).toBe(true);
 }, 240_000);

@@ -4,6 +4,7 @@ import {
   Event,
   EventKind,
   ExportFlag,
+  FailFlag,
   HeldBy,
   HoldKind,
   ItemFlag,
@@ -55,7 +56,6 @@ const STRUCTS: Record<string, Record<string, number>> = {
   plasmid_channel_query: layout.ChannelQuery,
   plasmid_channel_load: layout.ChannelLoad,
   plasmid_remote: layout.Remote,
-  plasmid_write_fault: layout.StrayRow,
   plasmid_receive: layout.Receive,
   plasmid_received: layout.Received,
   plasmid_send: layout.Send,
@@ -86,6 +86,7 @@ test.skipIf(COMPILER === null)("every code and flag equals its value in the C he
   for (const [name, code] of Object.entries(Code)) ours[`PLASMID_E_${name}`] = code;
   for (const [name, bit] of Object.entries(ItemFlag)) ours[`PLASMID_ITEM_${name}`] = bit;
   for (const [name, bit] of Object.entries(ExportFlag)) ours[`PLASMID_EXPORT_${name}`] = bit;
+  for (const [name, bit] of Object.entries(FailFlag)) ours[`PLASMID_FAIL_${name}`] = bit;
   for (const [name, bit] of Object.entries(QueuedFlag)) ours[`PLASMID_QUEUED_${name}`] = bit;
   for (const [name, bit] of Object.entries(ScanFlag)) ours[`PLASMID_SCAN_${name}`] = bit;
   for (const [name, kind] of Object.entries(Shortage)) ours[`PLASMID_SHORT_OF_${name}`] = kind;

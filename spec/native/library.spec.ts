@@ -4,14 +4,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PlatformError } from "../../src/index.ts";
 import { libraryPaths } from "../../src/native/library.ts";
-import { hostTarget, packagedName, targetName } from "../../src/native/platform.ts";
+import { packagedName, targetName } from "../../src/native/platform.ts";
 
 const ROOT = join(import.meta.dir, "..", "..");
 
-test("an unsupported platform causes an error", () => {
-  expect(() => hostTarget("darwin", "arm64")).toThrow(PlatformError);
-  expect(() => hostTarget("linux", "ppc64")).toThrow("this is linux on ppc64");
-  expect(hostTarget("linux", "x64").os).toBe("linux");
+test("the target names the C library that this process has loaded", () => {
+  const { header } = process.report.getReport() as { header: { glibcVersionRuntime?: string } };
+  expect(targetName()).toBe(`linux-${process.arch}-${header.glibcVersionRuntime ? "glibc" : "musl"}`);
 });
 
 test("the library comes from PLASMID_LIBRARY, else from the checkout, else from the package", () => {
@@ -25,9 +24,9 @@ test("the library comes from PLASMID_LIBRARY, else from the checkout, else from 
       writeFileSync(file, "");
       return file;
     };
-    const compiled = place("prebuilds", targetName(hostTarget()));
+    const compiled = place("prebuilds", targetName());
     expect([...libraryPaths({}, root)]).toEqual([compiled]);
-    const prebuilt = place("prebuilds", packagedName(hostTarget()));
+    const prebuilt = place("prebuilds", packagedName());
     expect([...libraryPaths({}, root)]).toEqual([prebuilt]);
     const checkout = place("build", "release");
     expect([...libraryPaths({}, root)]).toEqual([checkout]);

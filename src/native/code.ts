@@ -14,6 +14,7 @@ export const Code = {
   TABLE_FULL: -12,
   CLIENTS_FULL: -13,
   LOCK_TIMEOUT: -14,
+  VERSION: -16,
   DESTROYED: -17,
   NO_SPACE: -20,
   SYSTEM: -21,
@@ -21,6 +22,7 @@ export const Code = {
   NO_STORE: -23,
   BAD_NAME: -24,
   NO_MEMORY: -27,
+  NOT_PINNED: -28,
   /** Not a failure: the object cannot be copied out, so the caller must read it in place with `plasmid_lease`. */
   LARGE: -30,
   /** Not a failure: the object must be restored from disk. */
@@ -35,6 +37,9 @@ export const Code = {
   CONFLICT: -40,
 } as const;
 
+/** `PLASMID_VERSION` of the core that belongs to this package. */
+export const CORE_VERSION = 9000;
+
 /** The values of the C enum `plasmid_item_flag` in plasmid.h. */
 export const ItemFlag = {
   REPLACE: 1,
@@ -45,11 +50,8 @@ export const ItemFlag = {
   RAW: 32,
   TRANSIENT: 64,
   ON_DISK: 128,
-  UNSHARED: 256,
+  GATHER: 256,
 } as const;
-
-/** `PLASMID_UNSHARED_ID_TAG` in plasmid.h. */
-export const UNSHARED_ID_TAG = 0x5a7e;
 
 /** `PLASMID_SLOT_MAY_BE_DEAD` in plasmid.h. */
 export const SLOT_MAY_BE_DEAD = 0x80000000;
@@ -85,6 +87,7 @@ export const OpenFlag = {
   DEFAULT_CLIENTS: 2048,
   CONFIRM_VIEWS: 4096,
   NO_OVERFLOW: 8192,
+  SEPARATE_READS: 16384,
 } as const;
 
 /** The values of the C enum `plasmid_overflow_state` in plasmid.h. */
@@ -94,7 +97,7 @@ export const OverflowState = { OFF: 0, UNPREPARED: 1, READY: 2, SPILLS: 3 } as c
 export const ServerChange = { CLAIM: 1, RESIGN: 2, JOIN: 3, LEAVE: 4 } as const;
 
 /** The values of the C enum `plasmid_event` in plasmid.h. */
-export const Event = { WAKE: 1, COLLECT: 2, DESTROYED: 4, STRAY: 8, COLLECTABLE: 16 } as const;
+export const Event = { WAKE: 1, COLLECT: 2, DESTROYED: 4, COLLECTABLE: 16 } as const;
 
 /** The values of the C enum `plasmid_mine` in plasmid.h. */
 export const Mine = { LEASED: 1, HANDLED: 2, MADE: 4, PINNED: 8, PINNED_BY_NAME: 16 } as const;
@@ -125,6 +128,9 @@ export const ObjectState = ["absent", "created", "sealed", "freed", "gone", "spi
 
 /** `PLASMID_POSTPONED`: the result of a release that takes effect as soon as the store's lock is free. */
 export const POSTPONED = 3;
+
+/** `enum plasmid_fail_flag`. */
+export const FailFlag = { FALLBACK: 1, WITHIN_SHARE: 2 } as const;
 
 /** `enum plasmid_queued_flag`. */
 export const QueuedFlag = { RUNNING: 1, LIMITED: 2, SUSPECT: 4, PART: 8 } as const;

@@ -39,6 +39,7 @@ const WITHOUT_DETAIL = new Set<number>([
 /** Advice for failures that share an error code, by `plasmid_cause`: PLASMID_CAUSE_DRAFT, EMFILE, EFBIG and EROFS. */
 const ADVICE: readonly [code: number, cause: number, advice: string][] = [
   [Code.NAME_TAKEN, -1, "Seal or abort the draft, or wait until its process has exited."],
+  [Code.VERSION, 0, ""], // the core's message has the advice
   [Code.SYSTEM, 24, "Each store uses five file descriptors: close some, or raise the limit with ulimit -n."],
   [Code.SYSTEM, 27, "Raise the file size limit with ulimit -f, or reduce the store's capacity."],
   [Code.SYSTEM, 30, "Set the directory option or PLASMID_DIRECTORY to a writable directory."],

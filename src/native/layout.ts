@@ -23,7 +23,7 @@ export const Exchange = {
   buffers: 24,
   references: 28,
   inbandToken: 32,
-  turned: 36,
+  mustCopy: 36,
   inbandAt: 40,
   rows: 48,
   referenceRows: 56,
@@ -110,7 +110,7 @@ export const Stats = {
   subscribers: 208,
   spilled: 212,
   spillFiles: 216,
-  spillFolders: 220,
+  spillDirectories: 220,
   checksums: 224,
   size: 232,
 } as const;
@@ -189,9 +189,6 @@ export const Remote = {
   kept: 52,
   size: 56,
 } as const;
-
-/** Byte offsets of the fields of the C struct `plasmid_write_fault`, and its total `size`. */
-export const StrayRow = { id: 0, more: 16, nameBytes: 20, name: 24, size: 536 } as const;
 
 /** Byte offsets of the fields of the C struct `plasmid_event_row`, and its total `size`. */
 export const EventRow = {

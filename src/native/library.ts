@@ -6,43 +6,41 @@ import { isBundled } from "../runtime/bundle.ts";
 import { nativeCoreObstacle } from "../runtime/process/process.ts";
 import { randomUuid } from "../runtime/values/random.ts";
 import { embeddedLibraries } from "./embedded.ts";
-import { checkRuntime, hostTarget, packagedName, targetName } from "./platform.ts";
+import { checkRuntime, packagedName, targetName } from "./platform.ts";
 
 /**
  * Returns the paths from which to try loading the core. PLASMID_LIBRARY takes precedence, followed by a checkout's
  * build (`build/release`), the packaged library (`prebuilds/linux-x64`), one compiled earlier on such a host
  * (`prebuilds/linux-x64-glibc`), and finally one compiled now.
  *
- * @throws PlatformError if this host or runtime is not supported, or the library is missing.
+ * @throws PlatformError if this runtime is not supported, or the library is missing.
  */
 export function libraryPaths(
   environment: Record<string, string | undefined> = process.env,
   root: string = PACKAGE_ROOT,
 ): Iterable<string> {
   checkRuntime(nativeCoreObstacle());
-  const host = hostTarget();
-  const target = targetName(host);
   const override = environment.PLASMID_LIBRARY;
   if (override) return [existing(override)];
-  if (isBundled) return bundled(target);
-  const built = [
-    ["build", "release"],
-    ["prebuilds", packagedName(host)],
-    ["prebuilds", target],
-  ].map(directory => join(root, ...directory, "libplasmid.so"));
+  if (isBundled) return bundled(targetName());
+  const libraryIn = (...directory: string[]) => join(root, ...directory, "libplasmid.so");
+  const built = [libraryIn("build", "release"), libraryIn("prebuilds", packagedName())];
   const found = built.find(path => existsSync(path));
   if (found !== undefined) return [found];
+  const target = targetName();
+  const local = libraryIn("prebuilds", target);
+  if (existsSync(local)) return [local];
   const sources = join(root, "csrc");
   // Only a checkout or a git install can compile the core: the npm package's `csrc` has just the public header.
   if (existsSync(join(sources, "api"))) {
     const { compiledCore } = require("./compile.ts") as typeof import("./compile.ts");
     const compiled = compiledCore(sources, target, environment);
     // Copy the core to where bundlers find it. Skip that in a checkout, where the copy would soon be stale.
-    if (root.includes("/node_modules/")) copyCore(compiled, built[2]!);
+    if (root.includes("/node_modules/")) copyCore(compiled, local);
     return [compiled];
   }
   throw new PlatformError(
-    `the built library for ${target} is missing: looked for ${built.join(" and ")}`,
+    `the built library for ${target} is missing: looked for ${[...built, local].join(" and ")}`,
     {},
     "In a checkout, build it with bun run build, which needs cmake and a C compiler. Or set PLASMID_LIBRARY to its path.",
   );

@@ -1,7 +1,6 @@
 import type { Pointer } from "../runtime/core/ffi.ts";
 import type { PinName, RefId } from "./ref-id.ts";
 import type { Symbols } from "./symbols.ts";
-import { shareId } from "./unshared-ids.ts";
 
 export type RefCalls = ReturnType<typeof refCallsOf>;
 
@@ -37,10 +36,8 @@ export function refCallsOf(core: Symbols, at: Pointer) {
 
     putIf: (structure: number, word: number, max: number, flags: number, r: R) =>
       core.plasmid_put_if(at, structure, word, max, flags, r.slot, r.a, r.b, r.c, r.d),
-    sendToChannel: (channel: number, sender: number, r: R, delayMs: number) => {
-      shareId(r);
-      return core.plasmid_channel_send_object_after(at, channel, sender, r.slot, r.a, r.b, r.c, r.d, delayMs);
-    },
+    sendToChannel: (channel: number, sender: number, r: R, delayMs: number) =>
+      core.plasmid_channel_send_object_after(at, channel, sender, r.slot, r.a, r.b, r.c, r.d, delayMs),
     fulfil: (r: R, bytes: number) => core.plasmid_fulfil(at, r.slot, r.a, r.b, r.c, r.d, bytes),
     fail: (r: R, code: number) => core.plasmid_fail(at, r.slot, r.a, r.b, r.c, r.d, code),
 

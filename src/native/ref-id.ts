@@ -1,5 +1,4 @@
 import { Ref } from "./layout.ts";
-import { shareId } from "./unshared-ids.ts";
 
 /** Identifies an object in a store: the C struct `plasmid_ref`. Every `ObjectRef` is one. */
 export interface RefId {
@@ -22,12 +21,6 @@ export const REF_WORDS = Ref.size / 4;
 
 /** Packs a ref into `words`, from index `at`. `refAt` reads it back. */
 export function writeRef(words: Int32Array | Uint32Array | number[], at: number, ref: RefId): void {
-  shareId(ref);
-  copyWords(words, at, ref);
-}
-
-/** Like `writeRef`, for a call that passes the id to nobody. */
-export function copyWords(words: Int32Array | Uint32Array | number[], at: number, ref: RefId): void {
   words[at] = ref.slot;
   words[at + 1] = ref.a;
   words[at + 2] = ref.b;
@@ -37,14 +30,8 @@ export function copyWords(words: Int32Array | Uint32Array | number[], at: number
 
 /** Packs refs into an array of `plasmid_ref`. */
 export function packRefs(refs: readonly RefId[]): Int32Array {
-  for (let i = 0; i < refs.length; i++) shareId(refs[i]!);
-  return packRefsToRead(refs);
-}
-
-/** Like `packRefs`, for a call that only reads or awaits the objects, and passes their ids to nobody. */
-export function packRefsToRead(refs: readonly RefId[]): Int32Array {
   const words = new Int32Array(refs.length * REF_WORDS);
-  for (let i = 0; i < refs.length; i++) copyWords(words, i * REF_WORDS, refs[i]!);
+  for (let i = 0; i < refs.length; i++) writeRef(words, i * REF_WORDS, refs[i]!);
   return words;
 }
 

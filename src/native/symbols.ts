@@ -1,8 +1,10 @@
 import { readFileSync } from "node:fs";
-import { warnOnce } from "../base/arguments.ts";
+import { attempt } from "../base/attempt.ts";
 import { PlatformError } from "../base/errors.ts";
+import { warnOnce } from "../base/warnings.ts";
 import { openCore, type Pointer } from "../runtime/core/ffi.ts";
 import { isInProcess, memoryCorePath } from "./backend.ts";
+import { CORE_VERSION } from "./code.ts";
 import { libraryPaths } from "./library.ts";
 import type { MemoryHost } from "./memory/core.ts";
 import { coreInMemory } from "./memory-file.ts";
@@ -13,6 +15,7 @@ const id = ["i32", "i32", "i32", "i32", "i32"] as const;
 
 /** The FFI signatures of the core's functions. `spec/native/layout.spec.ts` checks them against plasmid.h. */
 export const SIGNATURES = {
+  plasmid_version: { args: [], returns: "i32" },
   plasmid_open: { args: ["ptr", "ptr", "ptr", "ptr"], returns: "i32" },
   plasmid_first_capacity: { args: ["ptr"], returns: "i64" },
   plasmid_raise_quota: { args: ["ptr", "u64"], returns: "i32" },
@@ -55,15 +58,14 @@ export const SIGNATURES = {
   plasmid_set_copy_threads: { args: ["u32"], returns: "i32" },
   plasmid_privatize: { args: ["ptr", "u64"], returns: "i32" },
   plasmid_write_fault_count: { args: ["ptr"], returns: "ptr" },
-  plasmid_next_write_fault: { args: ["ptr", "ptr"], returns: "i32" },
   plasmid_state: { args: ["ptr", ...id], returns: "i32" },
   plasmid_states: { args: ["ptr", "ptr", "i32", "ptr"], returns: "i32" },
   plasmid_find: { args: ["ptr", "i32"], returns: "i32" },
-  plasmid_is_reserved: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_retain: { args: ["ptr", ...id], returns: "i32" },
   plasmid_release: { args: ["ptr", "ptr"], returns: "void" },
   plasmid_share: { args: ["f64"], returns: "void" },
-  plasmid_sealed_bytes: { args: ["f64", "ptr"], returns: "ptr" },
+  plasmid_copy: { args: ["ptr", "ptr", "f64"], returns: "void" },
+  plasmid_lease_range: { args: ["f64", "ptr", "f64", "ptr"], returns: "i32" },
   plasmid_end_use: { args: ["f64"], returns: "void" },
   plasmid_confirm_view: { args: ["f64"], returns: "void" },
   plasmid_context: { args: ["ptr", "i32"], returns: "ptr" },
@@ -126,7 +128,6 @@ export const SIGNATURES = {
   plasmid_request_collection: { args: ["ptr"], returns: "i32" },
   plasmid_queue: { args: ["ptr"], returns: "i32" },
   plasmid_queue_served: { args: ["ptr", "u32"], returns: "i32" },
-  plasmid_queue_busy: { args: ["ptr"], returns: "i32" },
   plasmid_queue_try: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_queue_leave: { args: ["ptr"], returns: "i32" },
   plasmid_collection_due: { args: ["ptr"], returns: "i32" },
@@ -136,9 +137,6 @@ export const SIGNATURES = {
   plasmid_collectable: { args: ["ptr", "u32"], returns: "i32" },
   plasmid_capacity_mib: { args: ["ptr"], returns: "i32" },
   plasmid_collectable_changes: { args: ["ptr"], returns: "i32" },
-  plasmid_event_count: { args: ["ptr"], returns: "i32" },
-  plasmid_share_id: { args: [...id], returns: "i32" },
-  plasmid_unreachable: { args: ["ptr", ...id, "i32", "u32"], returns: "i32" },
   plasmid_await_resident: { args: ["ptr", "u64", "u32"], returns: "i32" },
   plasmid_collection_asked: { args: ["ptr"], returns: "i32" },
   plasmid_hint_collection: { args: ["ptr"], returns: "i32" },
@@ -180,6 +178,7 @@ export const SIGNATURES = {
   plasmid_watch_requests: { args: ["ptr"], returns: "i32" },
   plasmid_end_with: { args: ["i32"], returns: "i32" },
   plasmid_output_pair: { args: ["ptr"], returns: "i32" },
+  plasmid_memory_file: { args: ["ptr"], returns: "i32" },
   plasmid_redirect: { args: ["ptr", ...id, "ptr"], returns: "i32" },
   plasmid_rehome: { args: ["ptr", ...id, "ptr"], returns: "i32" },
   plasmid_missing: { args: ["ptr", ...id], returns: "i32" },
@@ -212,7 +211,6 @@ export const SIGNATURES = {
   plasmid_channel_adopt: { args: ["ptr", "u32", "u32", "u32", "u32", "u32"], returns: "i32" },
   plasmid_channel_end: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_channel_look: { args: ["ptr", "i32"], returns: "i32" },
-  plasmid_trim: { args: ["ptr"], returns: "i32" },
   plasmid_trim_bytes: { args: ["ptr"], returns: "i64" },
   plasmid_reap: { args: ["ptr"], returns: "i32" },
   plasmid_client_id: { args: ["ptr"], returns: "i32" },
@@ -221,7 +219,9 @@ export const SIGNATURES = {
 } as const;
 
 function open(path: string) {
-  const symbols = openCore(path, SIGNATURES, message => warnOnce("runtime", () => message));
+  const symbols = openCore(path, SIGNATURES, message => warnOnce("PLASMID_LATE_RELEASE", message));
+  // Another release's core would join that release's stores. As an addon, one of 0.8 or earlier lacks this function.
+  if (symbols.plasmid_version?.() !== CORE_VERSION) throw new Error("it belongs to another release of plasmid-store");
   // toArrayBuffer takes its deallocator as the address of a native function.
   const release = (symbols.plasmid_release as unknown as { ptr: Pointer }).ptr;
   const drop = (symbols.plasmid_drop as unknown as { ptr: Pointer }).ptr;
@@ -233,8 +233,8 @@ export type Symbols = ReturnType<typeof open>;
 
 let loaded: Symbols | undefined;
 
-/** Global key of the in-process core, so that its stores survive `bun --hot`. Earlier releases use other keys. */
-const IN_PROCESS = Symbol.for("plasmid.in-process.3");
+/** Global key of the in-process core, so that its stores survive `bun --hot`. Each release needs its own core. */
+const IN_PROCESS = Symbol.for(`plasmid.in-process.${CORE_VERSION}`);
 const shared = globalThis as { [IN_PROCESS]?: Symbols };
 
 function openInProcess(): Symbols {
@@ -268,7 +268,9 @@ export function symbols(): Symbols {
       cause = error; // the directory may be mounted noexec
     }
   }
-  loaded = openFromMemory(paths.at(-1)!);
+  // A copy in memory loads even from a noexec file system. If not, report why the original cannot be loaded.
+  const copy = attempt(() => coreInMemory(readFileSync(paths.at(-1)!)));
+  if (copy !== undefined) loaded = attempt(() => open(copy));
   if (loaded !== undefined) return loaded;
   const reason = (cause as Error).message;
   throw new PlatformError(
@@ -276,16 +278,6 @@ export function symbols(): Symbols {
     { cause },
     reason.includes("JIT")
       ? "Do not disable the JIT, and permit executable memory: see BUN_JSC_useJIT, `ulimit -v`, and MemoryDenyWriteExecute of systemd."
-      : "Build it for this host, and keep it on a file system that is not mounted noexec.",
+      : "Build it for this host and this release, and keep it on a file system that is not mounted noexec.",
   );
-}
-
-/** Loads a copy of the library from memory, which works if its file system is mounted noexec. */
-function openFromMemory(path: string): Symbols | undefined {
-  try {
-    const copy = coreInMemory(readFileSync(path));
-    return copy === undefined ? undefined : open(copy);
-  } catch {
-    return undefined; // the caller reports why the original cannot be loaded
-  }
 }

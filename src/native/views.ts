@@ -1,6 +1,7 @@
 // Manages the lifetime of buffers over leased memory. On Node.js, I/O may keep using a buffer's address even after a
 // transfer, so a buffer that was exposed to the application is released only when it is garbage collected.
 
+import { type Weak, weakRef } from "../runtime/collector/collector.ts";
 import { GUARDS_IO, type Pointer, subBuffer, toArrayBuffer } from "../runtime/core/ffi.ts";
 import type { Symbols } from "./symbols.ts";
 
@@ -13,11 +14,19 @@ interface Links {
   readonly context: number;
   /** A second buffer, which keeps the bytes valid for as long as this object lives, even if it is detached. */
   owner: ArrayBuffer | undefined;
-  /** On Bun, the buffer that `handOut` uses in place of this one. */
-  alias: ArrayBuffer | undefined;
+  /** Set by `trackHandedOut`. */
+  handedOut: HandedOut | undefined;
   /** An object that this buffer keeps alive; see `retainWith`. */
   retained: object | undefined;
 }
+
+/** The views that `handOut` has made of one buffer. */
+interface HandedOut {
+  buffers: Weak<ArrayBuffer>[];
+  sweepAt: number;
+}
+
+const MIN_SWEPT_BUFFERS = 64;
 
 /** Used as a base constructor that returns its argument, so that a subclass can add a private field to any object. */
 function identity(object: object): object {
@@ -34,7 +43,8 @@ class Linked extends (identity as unknown as new (object: object) => object) {
   }
 
   static add(buffer: ArrayBuffer, core?: Symbols, at = 0, context = 0): Links {
-    return new Linked(buffer, { core, at, context, owner: undefined, alias: undefined, retained: undefined }).#links;
+    return new Linked(buffer, { core, at, context, owner: undefined, handedOut: undefined, retained: undefined })
+      .#links;
   }
 
   static of(buffer: ArrayBufferLike): Links | undefined {
@@ -50,14 +60,14 @@ function wrap(core: Symbols, at: number, bytes: number, context: number, isCount
   return buffer;
 }
 
-/** Returns a second buffer over a range of `buffer`, keeping the bytes valid. On Bun, `buffer` must be leased. */
-function share(buffer: ArrayBufferLike, offset: number, bytes: number): ArrayBuffer | undefined {
-  const slice = subBuffer(buffer, offset, bytes);
+/** Returns a second buffer over the first `bytes` of `buffer`, keeping the bytes valid. On Bun, `buffer` must be leased. */
+function share(buffer: ArrayBufferLike, bytes: number): ArrayBuffer | undefined {
+  const slice = subBuffer(buffer, 0, bytes);
   if (slice !== undefined) return slice;
   const links = Linked.of(buffer);
   if (links?.core === undefined) return undefined;
   links.core.plasmid_share(links.context);
-  return wrap(links.core, links.at + offset, bytes, links.context, false);
+  return wrap(links.core, links.at, bytes, links.context, false);
 }
 
 function adopt(buffer: ArrayBuffer, core: Symbols | undefined, at: number, context?: number): ArrayBuffer {
@@ -100,7 +110,7 @@ export function isLeased(buffer: ArrayBufferLike): boolean {
 /** Keeps a buffer's bytes valid until the buffer object is collected, even if it is transferred or detached. */
 export function retainBytes(buffer: ArrayBuffer): void {
   const links = Linked.of(buffer) ?? Linked.add(buffer);
-  links.owner ??= share(buffer, 0, 1);
+  links.owner ??= share(buffer, 1);
 }
 
 /** Keeps `object` alive for as long as a leased buffer. */
@@ -109,72 +119,62 @@ export function retainWith(buffer: ArrayBuffer, object: object): void {
   if (links !== undefined) links.retained = object;
 }
 
-/** Returns a new buffer over a part of another, which holds the same lease. Never fails for a leased buffer. */
-export function aliasOf(
-  buffer: ArrayBufferLike,
-  offset = 0,
-  bytes: number = buffer.byteLength,
-): ArrayBuffer | undefined {
+/** Returns a new buffer over the bytes of another, which holds the same lease. Never fails for a leased buffer. */
+export function aliasOf(buffer: ArrayBufferLike): ArrayBuffer | undefined {
   const links = Linked.of(buffer);
-  const alias = bytes === 0 ? undefined : share(buffer, offset, bytes);
-  return alias && adopt(alias, links?.core, (links?.at ?? 0) + offset, links?.context);
+  const alias = buffer.byteLength === 0 ? undefined : share(buffer, buffer.byteLength);
+  return alias && adopt(alias, links?.core, links?.at ?? 0, links?.context);
 }
+
+/** The application can't tell a copy from a view, so it too must survive a transfer during I/O. */
+function asCopy({ buffer }: Uint8Array<ArrayBuffer>): ArrayBuffer {
+  if (!GUARDS_IO) retainBytes(buffer);
+  return buffer;
+}
+
+/** Copies leased bytes for the application. Bun would count a view of them as new memory, and collect twice as often. */
+export function copyAt(core: Symbols, at: number, bytes: number): ArrayBuffer {
+  const copy = Buffer.allocUnsafeSlow(bytes);
+  core.plasmid_copy(copy, at as Pointer, bytes);
+  return asCopy(copy);
+}
+
+const rangeLease = new Float64Array(2);
 
 /**
- * Returns the address of a view's original bytes if this process has written to its object, or else "intact".
- * Returns "itself" if the view is their only copy, which a write would destroy.
+ * Returns the bytes of a view that the application never sees, in a buffer and at addresses of their own. The application
+ * may transfer, keep or write to the result. The core decides whether to map the bytes again, or have them copied.
  */
-function sealedAddressOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Pointer | "itself" | "intact" {
+export function handOut({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array {
   const links = Linked.of(buffer);
-  if (links?.core === undefined || links.core.host !== undefined || byteLength === 0) return "itself";
-  const at = (links.at + byteOffset) as Pointer;
-  const sealed = links.core.plasmid_sealed_bytes(links.context, at) as Pointer | null;
-  return sealed === at ? "itself" : (sealed ?? "intact");
-}
-
-/** Returns the view, or a copy of the bytes as they were sealed if this process has written to its object. */
-export function sealedBytes(view: Uint8Array): Uint8Array {
-  const at = sealedAddressOf(view);
-  if (typeof at === "string") return view;
-  const copy = new Uint8Array(toArrayBuffer(at, 0, view.length)).slice();
-  return sealedAddressOf(view) === at ? copy : sealedBytes(view);
-}
-
-/**
- * Returns a view's sealed bytes in a separate ArrayBuffer, which the application may transfer, keep or write to. They
- * are copied, unless `sealedBytes` could recover them after a write.
- */
-export function handOut(view: ArrayBufferView): Uint8Array {
-  const { buffer, byteOffset, byteLength } = view;
-  if (sealedAddressOf(view) !== "intact") {
-    const bytes = sealedBytes(new Uint8Array(buffer, byteOffset, byteLength));
-    const copy = bytes.buffer === buffer ? bytes.slice() : bytes;
-    // Callers can't tell the copy from a view, so it too must survive a transfer during I/O.
-    if (!GUARDS_IO) retainBytes(copy.buffer as ArrayBuffer);
-    return copy;
+  const core = links?.core?.host === undefined && byteLength > 0 ? links?.core : undefined;
+  if (core?.plasmid_lease_range(links!.context, (links!.at + byteOffset) as Pointer, byteLength, rangeLease) !== 1)
+    return new Uint8Array(asCopy(new Uint8Array(buffer, byteOffset, byteLength).slice()));
+  const view = createView(core, rangeLease[0]!, byteLength, rangeLease[1]!, false);
+  const { handedOut } = links!;
+  // A collection inside an entry hands out views of this one.
+  if (handedOut !== undefined) trackHandedOut(view);
+  if (handedOut !== undefined && handedOut.buffers.push(weakRef(view)) >= handedOut.sweepAt) {
+    handedOut.buffers = handedOut.buffers.filter(weak => weak.deref() !== undefined);
+    handedOut.sweepAt = Math.max(MIN_SWEPT_BUFFERS, 2 * handedOut.buffers.length);
   }
-  // Each caller gets its own alias, because a short-lived buffer is freed by a young-generation collection.
-  if (!GUARDS_IO) return new Uint8Array(aliasOf(buffer, byteOffset, byteLength)!);
-  const links = Linked.of(buffer)!;
-  // Bun would count the size of each alias as new garbage, so callers share one until it is transferred.
-  if (links.alias === undefined || links.alias.detached) {
-    // Like `retainBytes`, but confirmed together with the alias, or a Worker terminated in between would leak the lease.
-    links.core!.plasmid_share(links.context);
-    const owner = toArrayBuffer(links.at as Pointer, 0, 1, links.context as Pointer, links.core!.release, false);
-    links.alias = aliasOf(buffer)!;
-    Linked.of(links.alias)!.owner = owner;
-    retainWith(links.alias, buffer);
-  }
-  return new Uint8Array(links.alias, byteOffset, byteLength);
+  return new Uint8Array(view);
 }
 
-/** Adds the buffers that `handOut` shares among its callers. They must be detached along with the originals. */
-export function withAliases(buffers: readonly ArrayBuffer[]): ArrayBuffer[] {
+/** Makes `withHandedOut` find the views that are handed out of this buffer from now on. Only Bun detaches them. */
+export function trackHandedOut(buffer: ArrayBuffer): void {
+  const links = GUARDS_IO ? Linked.of(buffer) : undefined;
+  if (links !== undefined) links.handedOut ??= { buffers: [], sweepAt: MIN_SWEPT_BUFFERS };
+}
+
+/** Adds the views that `handOut` has made of tracked buffers. They retain the object too. */
+export function withHandedOut(buffers: readonly ArrayBuffer[]): ArrayBuffer[] {
   const all = [...buffers];
-  for (const buffer of all) {
-    const alias = Linked.of(buffer)?.alias;
-    if (alias !== undefined) all.push(alias);
-  }
+  for (const buffer of all)
+    for (const weak of Linked.of(buffer)?.handedOut?.buffers ?? []) {
+      const view = weak.deref();
+      if (view !== undefined) all.push(view);
+    }
   return all;
 }
 
@@ -195,8 +195,14 @@ export function revoke(buffer: ArrayBuffer): boolean {
     if (!buffer.detached) return false;
     (links ?? Linked.add(buffer)).owner = memory;
   }
-  links?.core?.plasmid_end_use(links.context);
+  endUse(buffer);
   return true;
+}
+
+/** Records that the application is done with a buffer, which only waits to be collected. */
+export function endUse(buffer: ArrayBuffer): void {
+  const links = Linked.of(buffer);
+  links?.core?.plasmid_end_use(links.context);
 }
 
 /**

@@ -311,6 +311,9 @@ PLASMID_API int32_t plasmid_rehome(plasmid_store *store, uint32_t slot, uint32_t
 		r = pm_fail(PLASMID_E_INVALID, "the object belongs to this node");
 	if (r == 0 && home->node == 0 && !pm_state_sealed(pm_state_of(pm_entry_at(client, found))))
 		r = pm_fail(PLASMID_E_NOT_SEALED, "this store has no copy of the object");
+	/* Unlike a copy, an unnamed object of this store goes with its last holder. */
+	if (r == 0 && home->node == 0 && !pm_evictable(pm_entry_at(client, found)))
+		pm_entry_at(client, found)->transient = 1;
 	if (r == 0)
 		pm_promise_redirect(client, found, home);
 	pm_exit_call(store);

@@ -95,7 +95,6 @@ PLASMID_API int32_t plasmid_server(plasmid_store *store, uint32_t change) {
 	}
 	if (change == PLASMID_SERVER_JOIN && may_change) {
 		pm_store(&client->super->node, PM_NODE);
-		pm_remote_frees_accept(client);
 		set_server(client, PM_SERVES_NODE);
 		pm_changes_mark_all(client);
 	}

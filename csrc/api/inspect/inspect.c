@@ -27,7 +27,6 @@
 #include "object/holders/token.h"
 #include "spill/files/file_table.h"
 #include "api/store.h"
-#include "segment/views/write_fault.h"
 #include "segment/settings/settings.h"
 
 #define CHECKED_AT_ONCE 16384u /* a check of this many slots takes a few milliseconds */
@@ -57,7 +56,7 @@ static void add_spill(const pm_client *client, plasmid_stats *stats) {
 	stats->spilled_bytes = spill->spilled_bytes;
 	stats->disk_bytes = spill->disk_bytes;
 	stats->spilled = spill->spilled;
-	stats->spill_folders = client->plan.spill_directories;
+	stats->spill_directories = client->plan.spill_directories;
 	for (uint32_t i = 1; i < PM_SPILL_FILES; i++)
 		stats->spill_files += client->spill_files[i].state != PM_FILE_FREE;
 }
@@ -224,11 +223,6 @@ PLASMID_API int64_t plasmid_trim_bytes(plasmid_store *store) {
 	}
 }
 
-PLASMID_API int32_t plasmid_trim(plasmid_store *store) {
-	int64_t released = plasmid_trim_bytes(store);
-	return (int32_t)(released < 0 ? released : released >> 20);
-}
-
 PLASMID_API int32_t plasmid_reap(plasmid_store *store) {
 	int32_t r = pm_usable(store);
 	if (r == 0)
@@ -270,15 +264,4 @@ PLASMID_API int32_t plasmid_test_crash_at(const char *point, uint32_t nth) {
 
 PLASMID_API const uint32_t *plasmid_write_fault_count(plasmid_store *store) {
 	return &store->client->views.cow_count;
-}
-
-PLASMID_API int32_t plasmid_next_write_fault(plasmid_store *store, plasmid_write_fault *row) {
-	pm_write_fault write_fault;
-	if (!pm_write_fault_next(store->client, &write_fault))
-		return 0;
-	memcpy(row->id, write_fault.id, sizeof row->id);
-	row->more = write_fault.more;
-	memcpy(row->name, write_fault.name, write_fault.name_bytes);
-	row->name_bytes = write_fault.name_bytes;
-	return 1;
 }

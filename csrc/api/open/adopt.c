@@ -50,6 +50,12 @@ static int32_t check_conflicts(const pm_client *client, const plasmid_options *o
 	if (capacity != 0 && capacity != pm_capacity(client) && capacity != first && !capacity_yields(client, capacity))
 		return pm_fail(PLASMID_E_CAPACITY, "the store has a capacity of %llu bytes, not %llu",
 		               (unsigned long long)pm_capacity(client), (unsigned long long)options->capacity);
+	/* Either lifetime in place of the other would lose the store's objects, or leak them. */
+	const uint32_t lifetime = client->settings.flags & PM_LIFETIME_FLAGS;
+	if (lifetime != 0 && (options->flags & PM_LIFETIME_FLAGS & ~lifetime) != 0)
+		return pm_fail(PLASMID_E_INVALID,
+		               "the store's lifetime is \"%s\": open it with that lifetime or with none, or destroy it first",
+		               (lifetime & PLASMID_OPEN_LAST_CLOSE) != 0 ? "last-close" : "explicit");
 	return spill_yields(client, options) ? 0 : pm_directories_match(client, options);
 }
 
@@ -78,14 +84,13 @@ static bool has_work(const pm_client *client, const plasmid_options *options, co
 
 /* ---- adopting --------------------------------------------------------------------------------------- */
 
-/* The spill tables overlay the end of the heap's node table, so those rows must be unused. No client of 0.3 may be
- * attached, because it would not find the tables. */
+/* The spill tables overlay the end of the heap's node table, so those rows must be unused. */
 static bool can_spill(const pm_client *client) {
 	if (client->spill != NULL)
 		return true;
 	const uint32_t slots = pm_plan_slots_with_spill(&client->plan);
 	return client->super->entries_reserved <= slots && client->super->nodes_reserved <= pm_max_nodes(slots) &&
-	       client->settings.objects <= slots && !pm_has_live_old_clients(client);
+	       client->settings.objects <= slots;
 }
 
 /* Creating the spill tables and directories may fail, so it uses `draft`, a private copy of the client. */
@@ -147,7 +152,7 @@ static int32_t adopt(pm_client *client, const plasmid_options *options, const pm
 /* Requires the lock. */
 static int32_t adopt_overflow(pm_client *client, const char *directory, uint64_t limit) {
 	if (client->settings.flags == 0 || !can_spill(client))
-		return pm_fail(PLASMID_E_SPILL, "an earlier release has created or is using the store, or it has too many objects");
+		return pm_fail(PLASMID_E_SPILL, "the store was created by release 0.3 or earlier, or it has too many objects");
 	pm_client *draft = calloc(1, sizeof *draft);
 	if (draft == NULL)
 		return pm_fail(PLASMID_E_NO_MEMORY, "no memory for a client");
@@ -281,8 +286,6 @@ static void describe_unmet(const pm_client *client, const plasmid_options *optio
 		note(unmet, "maxObjects is %u, not %u", limit < reserved ? reserved : limit, stated->objects);
 	if (stated->clients != 0 && stated->clients != pm_client_limit(client))
 		note(unmet, "maxClients is %u, not %u", pm_client_limit(client), stated->clients);
-	if ((stated->flags & PM_LIFETIME_FLAGS & ~own->flags) != 0)
-		note(unmet, "lifetime is \"%s\"", (own->flags & PLASMID_OPEN_LAST_CLOSE) != 0 ? "last-close" : "explicit");
 	if ((stated->flags & PM_EVICTION_FLAGS & ~own->flags) != 0)
 		note(unmet, "eviction is \"%s\"", (own->flags & PLASMID_OPEN_LRU) != 0 ? "lru" : "sieve");
 	if (spill_yields(client, options))

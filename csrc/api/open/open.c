@@ -392,10 +392,12 @@ PLASMID_API int32_t plasmid_open(const char *directory, const char *name, const 
 		r = add_sums(client);
 	if (r == 0)
 		r = new_store(client, store);
-	if (r == 0)
+	if (r == 0) {
 		(*store)->confirms = (options->flags & PLASMID_OPEN_CONFIRM_VIEWS) != 0;
+		(*store)->separates = (options->flags & PLASMID_OPEN_SEPARATE_READS) != 0;
+	}
 	if (r == 0 && (options->flags & PLASMID_OPEN_TRAP) != 0)
-		pm_store(&client->write_faults.trap, 1);
+		pm_store(&client->views.trap, 1);
 	/* If the open failed, detach a client that was attached only for this store. */
 	if (r != 0 && client != NULL && client->stores.count == 0 && pm_load(&client->closing) == 0) {
 		stop_and_detach(client);
@@ -550,7 +552,7 @@ PLASMID_API int32_t plasmid_keep_exchange(plasmid_store *store) {
 }
 
 PLASMID_API int32_t plasmid_destroy(const char *directory, const char *name) {
-	plasmid_options options = {.flags = PLASMID_OPEN_EXISTING | PLASMID_OPEN_AS_IS};
+	plasmid_options options = {.flags = PLASMID_OPEN_EXISTING | PLASMID_OPEN_AS_IS | PM_OPEN_ANY_SHARING};
 	pm_client *client = calloc(1, sizeof *client);
 	if (client == NULL)
 		return pm_fail(PLASMID_E_NO_MEMORY, "no memory for a client");

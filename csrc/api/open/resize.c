@@ -101,7 +101,7 @@ int32_t pm_grow(pm_client *client, uint64_t capacity) {
 }
 
 int32_t pm_shrink(pm_client *client, uint64_t capacity) {
-	if (capacity < client->plan.capacity || client->super->queued != 0 || pm_has_live_old_clients(client) ||
+	if (capacity < client->plan.capacity || client->super->queued != 0 ||
 	    !pm_free_pages_limit(client, pm_to_granules(client, capacity)))
 		return PLASMID_E_CAPACITY;
 	pm_trims_count(client); /* another process may be reserving pages beyond the new end */

@@ -13,8 +13,7 @@ int32_t pm_mark_grown(pm_client *client, bool is_grown);
 /* Requires the lock. Errors: as plasmid_resize. */
 int32_t pm_grow(pm_client *client, uint64_t capacity);
 
-/* Lowers a capacity that nobody has chosen. Requires the lock. Returns CAPACITY if the rest of the heap is in use, or if
- * a client of 0.3 is attached, which would take a lower capacity for corruption. */
+/* Lowers a capacity that nobody has chosen. Requires the lock. Returns CAPACITY if the rest of the heap is in use. */
 int32_t pm_shrink(pm_client *client, uint64_t capacity);
 
 #endif

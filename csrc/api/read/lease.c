@@ -1,4 +1,5 @@
 /* lease.c - reads objects in place, under a lease. Used for large objects and for objects that contain refs. */
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,6 +21,8 @@
 #include "spill/write/oversize.h"
 #include "api/store.h"
 #include "object/holders/token.h"
+#include "segment/client/registry.h"
+#include "segment/views/copy_on_write.h"
 #include "segment/views/view_mapping.h"
 #include "platform/cpu/prefetch.h"
 
@@ -32,7 +35,7 @@
 
 /* The memory that an object's views point to. If both fields are 0, the views point into the heap. */
 typedef struct view_source {
-	uint32_t mapping; /* index of the file mapping of an object that is too large for the heap, or 0 */
+	uint32_t mapping; /* a mapping that the caller has leased, or PM_MAPPING_FIXED */
 	pm_private_copy *copy;
 } view_source;
 
@@ -55,11 +58,25 @@ static int32_t grow_rows(void **rows, uint64_t *have, uint64_t bytes) {
 	return 0;
 }
 
+static int32_t fail_no_view(void) {
+	return pm_fail(PLASMID_E_NO_VIEW, "cannot map another view: release some, because this process has too many");
+}
+
+/* Returns true if a read of the object needs addresses of its own. In-band bytes are only ever decoded. */
+static bool is_separate(const plasmid_store *store, uint32_t slot) {
+	return store->separates && pm_entry_at(store->client, slot)->buffers != 0 && pm_load(&store->client->views.trap) == 0;
+}
+
 /* Registers one more view of the object and returns its payload address, or NULL if out of memory or mappings. */
 static const uint8_t *add_view(pm_client *client, uint32_t slot, const view_source *source, pm_token *at) {
 	if (source->copy != NULL) {
 		at->copy = pm_private_copy_share(source->copy);
 		return source->copy->payload;
+	}
+	if (source->mapping == PM_MAPPING_FIXED) {
+		at->count = PM_MAPPING_FIXED;
+		pm_lease_add_fixed(client, slot);
+		return pm_mapping_payload(client, slot, PM_MAPPING_FIXED);
 	}
 	const uint8_t *payload = source->mapping != 0 ? pm_mapping_retain(at->count = source->mapping)
 	                                              : pm_mapping_acquire(client, slot, &at->count);
@@ -82,9 +99,7 @@ static int32_t lease_view(plasmid_store *store, uint32_t slot, const view_source
 	pm_token_retire(client, *token);
 	pm_token_recycle(client, *token);
 	*token = 0;
-	return pm_fail(
-			PLASMID_E_NO_VIEW,
-			"cannot map another view of an object that was written to: release such views, because each holds a copy");
+	return fail_no_view();
 }
 
 /* Takes a lease for each non-empty buffer. */
@@ -282,9 +297,10 @@ static int32_t lease_locked(plasmid_store *store, uint32_t slot, const view_sour
 	const pm_entry *entry = pm_entry_at(client, slot);
 	PM_VERIFY(pm_state_of(entry) == PLASMID_SEALED ? pm_entry_intact(client, entry)
 	                                               : pm_disk_location_intact(client, slot));
-	const uint8_t *from = source->copy != NULL   ? source->copy->payload
-	                      : source->mapping != 0 ? pm_mapping_address(source->mapping)
-	                                             : pm_payload(client, entry);
+	const bool must_copy = source->mapping == PM_MAPPING_FIXED;
+	const uint8_t *from = source->copy != NULL                 ? source->copy->payload
+	                      : source->mapping != 0 && !must_copy ? pm_mapping_address(source->mapping)
+	                                                           : pm_payload(client, entry);
 	int32_t r = grow_rows(&store->rows, &store->rows_bytes, entry->buffers * sizeof(plasmid_buffer_row));
 	if (r == 0)
 		r = grow_rows(&store->reference_rows, &store->reference_rows_bytes,
@@ -298,6 +314,7 @@ static int32_t lease_locked(plasmid_store *store, uint32_t slot, const view_sour
 	exchange->references = entry->references;
 	exchange->rows = (uint64_t)(uintptr_t)store->rows;
 	exchange->reference_rows = (uint64_t)(uintptr_t)store->reference_rows;
+	exchange->must_copy = must_copy;
 	exchange->inband_at = 0;
 	exchange->inband_token = 0;
 	if (entry->inband <= PLASMID_DATA_BYTES) {
@@ -324,15 +341,44 @@ static int32_t lease_locked(plasmid_store *store, uint32_t slot, const view_sour
 	return 0;
 }
 
-static int32_t lease_oversize(plasmid_store *store, uint32_t slot, bool *locked) {
-	pm_client *client = store->client;
-	uint32_t token;
-	int32_t r = pm_oversize_lease(client, slot, store->index, &token, locked);
-	if (r != 0)
-		return r;
-	r = lease_locked(store, slot, &(view_source){.mapping = pm_token_at(client, token)->count}, locked);
-	pm_token_drop(client, token, *locked);
+/* Takes a token that leases the object in a mapping that no other lease has. */
+static int32_t lease_own_mapping(pm_client *client, uint32_t slot, uint32_t store, uint32_t *token) {
+	*token = pm_token_take(client, PM_TOKEN_LEASE, slot, store);
+	if (*token == 0)
+		return pm_fail(PLASMID_E_NO_MEMORY, "no memory for a lease");
+	const uint32_t mapping = pm_mapping_open_own(client, slot);
+	if (mapping == 0) {
+		pm_token_retire(client, *token);
+		pm_token_recycle(client, *token);
+		return fail_no_view();
+	}
+	pm_token_at(client, *token)->count = mapping;
+	pm_lease_add(client, slot, 1);
+	return 0;
+}
+
+/* Leases the object in the mapping of `token`, and drops that token. */
+static int32_t lease_through(plasmid_store *store, uint32_t slot, uint32_t token, bool *locked) {
+	int32_t r = lease_locked(store, slot, &(view_source){.mapping = pm_token_at(store->client, token)->count}, locked);
+	pm_token_drop(store->client, token, *locked);
 	return r;
+}
+
+static int32_t lease_oversize(plasmid_store *store, uint32_t slot, bool *locked) {
+	uint32_t token;
+	int32_t r = pm_oversize_lease(store->client, slot, store->index, is_separate(store, slot), &token, locked);
+	return r != 0 ? r : lease_through(store, slot, token, locked);
+}
+
+/* Leases an object in the heap whose ordinary addresses are in use, or covered. */
+static int32_t lease_elsewhere(plasmid_store *store, uint32_t slot, bool *locked) {
+	pm_client *client = store->client;
+	const bool is_small = client->held.leases[slot] != 0 && pm_entry_at(client, slot)->bytes < PLASMID_MAPPED_BYTES;
+	if (is_small || !pm_mapping_owns_pages(client, slot))
+		return lease_locked(store, slot, &(view_source){.mapping = PM_MAPPING_FIXED}, locked);
+	uint32_t token;
+	int32_t r = lease_own_mapping(client, slot, store->index, &token);
+	return r != 0 ? r : lease_through(store, slot, token, locked);
 }
 
 static int32_t lease_copy(plasmid_store *store, uint32_t slot, bool *locked) {
@@ -361,7 +407,9 @@ static int32_t lease_in_heap(plasmid_store *store, uint32_t slot, uint64_t *at, 
 		*at = pm_to_bytes(client, entry->start);
 		*bytes = entry->bytes;
 	}
-	int32_t r = lease_locked(store, slot, &(view_source){0}, locked);
+	int32_t r = is_separate(store, slot) && !pm_heap_is_vacant(client, slot)
+	                ? lease_elsewhere(store, slot, locked)
+	                : lease_locked(store, slot, &(view_source){0}, locked);
 	if (r == 0 && client->locations != NULL)
 		pm_disk_location_touch(client, slot, pm_load(&entry->word));
 	return r;
@@ -421,7 +469,6 @@ static int32_t lease(plasmid_store *store, uint32_t slot, const uint32_t id[4], 
 		return r;
 	uint64_t at = 0, bytes = 0;
 	bool locked = true;
-	store->exchange->turned = pm_load(&store->client->views.cow_count);
 	r = pm_locate_sealed(store->client, slot, id, &found);
 	if (r == 0 && pm_state_of(pm_entry_at(store->client, found)) == PLASMID_SPILLED)
 		r = lease_on_disk(store, found, policy, &locked);
@@ -458,6 +505,56 @@ PLASMID_API int32_t plasmid_lease_private(plasmid_store *store, uint32_t slot, u
                                           uint32_t d) {
 	const uint32_t id[4] = {a, b, c, d};
 	return lease(store, slot, id, ANY);
+}
+
+PLASMID_API void plasmid_copy(void *to, const void *from, double bytes) {
+	memcpy(to, from, (size_t)bytes);
+}
+
+/* Takes another lease on the object of `source`. Returns its token, or 0. */
+static uint32_t lease_again(pm_client *client, const pm_token *source, bool *locked) {
+	const uint32_t slot = source->slot;
+	const pm_entry *entry = pm_entry_at(client, slot);
+	uint32_t token = 0;
+	/* An object that moves to private memory loses its extent, so a new mapping would soon show another object. */
+	if (slot == 0 || !pm_mapping_is_intact(client, slot, source->count))
+		return 0;
+	if (pm_load(&client->views.trap) != 0) {
+		token = pm_token_take(client, PM_TOKEN_LEASE, slot, source->store);
+		if (token == 0)
+			return 0;
+		if (source->count != 0)
+			pm_mapping_retain(pm_token_at(client, token)->count = source->count);
+		pm_lease_add(client, slot, 1);
+		return token;
+	}
+	if (pm_oversize(client, entry))
+		return pm_state_of(entry) == PLASMID_SPILLED &&
+		               pm_oversize_lease(client, slot, source->store, true, &token, locked) == 0
+		           ? token
+		           : 0;
+	return pm_mapping_owns_pages(client, slot) && lease_own_mapping(client, slot, source->store, &token) == 0 ? token : 0;
+}
+
+PLASMID_API int32_t plasmid_lease_range(double context, const void *at, double bytes, double *view) {
+	pm_client *client = pm_registry_at((uint32_t)((uint64_t)context >> 32));
+	if (client == NULL || pm_load(&client->refused) != 0 ||
+	    (bytes < PLASMID_MAPPED_BYTES && pm_load(&client->views.trap) == 0))
+		return 0;
+	const pm_token *source = pm_token_at(client, (uint32_t)(uint64_t)context);
+	if (source->kind != PM_TOKEN_LEASE || pm_lock(client) != 0)
+		return 0;
+	bool locked = true;
+	pm_drain_released(client, PM_DRAIN_BATCH);
+	const uint32_t token = lease_again(client, source, &locked);
+	if (token != 0) {
+		const ptrdiff_t offset = (const uint8_t *)at - pm_mapping_payload(client, source->slot, source->count);
+		view[0] = (double)(uintptr_t)(pm_mapping_payload(client, source->slot, pm_token_at(client, token)->count) + offset);
+		view[1] = (double)pm_context(client, token);
+	}
+	if (locked)
+		pm_unlock(client);
+	return token != 0;
 }
 
 PLASMID_API int32_t plasmid_privatize(plasmid_store *store, uint64_t limit) {

@@ -268,22 +268,3 @@ PLASMID_API int32_t plasmid_is_bound(plasmid_store *store, uint32_t slot, uint32
 	pm_touch(store, slot, word);
 	return 1;
 }
-
-PLASMID_API int32_t plasmid_is_reserved(plasmid_store *store, uint32_t name_bytes) {
-	if (name_bytes > PLASMID_NAME_BYTES)
-		return 0;
-	int32_t r = pm_enter_call(store);
-	if (r != 0)
-		return r;
-	pm_client *client = store->client;
-	const uint8_t *name = store->exchange->name;
-	uint32_t slot = pm_index_find_name(client, name, name_bytes, pm_name_hash(client, name, name_bytes));
-	bool reserved = false;
-	/* Only drafts with a buffer count. A put in progress has a draft token too, but no buffer. */
-	for (uint32_t i = 1; slot != 0 && i < client->tokens.high && !reserved; i++) {
-		const pm_token *at = pm_token_at(client, i);
-		reserved = at->kind == PM_TOKEN_DRAFT && at->slot == slot && pm_load(&at->buffered) != 0;
-	}
-	pm_exit_call(store);
-	return reserved;
-}

@@ -50,7 +50,7 @@ PLASMID_API int32_t plasmid_forced_collections(plasmid_store *store, plasmid_gc_
 		return r;
 	for (uint32_t i = 0; i < client->plan.max_clients && count < limit; i++) {
 		const pm_client_record *record = &client->records[i];
-		if (pm_load(&record->state) != PM_CLIENT_ACTIVE || pm_record_is_old(record))
+		if (pm_load(&record->state) != PM_CLIENT_ACTIVE)
 			continue;
 		const plasmid_process process = pm_process_of(client, record);
 		rows[count++] = (plasmid_gc_row){.full_us = pm_load_relaxed(&record->gc_us[1]),

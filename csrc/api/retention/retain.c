@@ -15,7 +15,6 @@
 #include "segment/client/registry.h"
 #include "api/store.h"
 #include "object/holders/token.h"
-#include "segment/views/view_mapping.h"
 #include "segment/wait/waiters.h"
 
 #define CHILDREN_PER_SECTION 1024
@@ -177,13 +176,6 @@ PLASMID_API void plasmid_end_use(double context) {
 		pm_token_end_use(client_of((uint64_t)context), (uint32_t)(uint64_t)context);
 }
 
-PLASMID_API const void *plasmid_sealed_bytes(double context, const void *at) {
-	const pm_token *token = token_of(context);
-	if (token == NULL || token->kind != PM_TOKEN_LEASE)
-		return at;
-	return pm_mapping_sealed_bytes(client_of((uint64_t)context), token->slot, token->count, at);
-}
-
 static void release(uint64_t number) {
 	pm_client *client = client_of(number);
 	if (client == NULL)
@@ -213,66 +205,49 @@ PLASMID_API void host_release(double context) {
 }
 #endif
 
-static __attribute__((noinline)) int32_t end_in_lane(plasmid_store *store, uint32_t token, bool recycle) {
+static __attribute__((noinline)) int32_t end_in_lane(plasmid_store *store, uint32_t token) {
 	/* A forked child has no mapping of the segment. */
 	int32_t r = store->client->base == NULL ? PM_LANE_DECLINED : pm_lane_enter(store);
 	if (r != 0)
 		return r;
 	bool done = pm_lane_end_token(store, token);
-	if (done && recycle)
+	if (done)
 		pm_token_recycle(store->client, token);
 	pm_lane_leave(store->client);
 	return done ? 0 : PM_LANE_DECLINED;
 }
 
-typedef struct token_end {
-	uint32_t token;
-	bool recycle;
-} token_end;
-
 static int32_t end_locked(pm_client *client, const void *arguments) {
-	const token_end *end = arguments;
-	pm_token_end(client, end->token);
-	if (end->recycle)
-		pm_token_recycle(client, end->token);
+	const uint32_t *token = arguments;
+	pm_token_end(client, *token);
+	pm_token_recycle(client, *token);
 	return 0;
 }
 
 /* Doesn't use pm_release_call, because it must work in a closed store too. */
-static int32_t end_token(plasmid_store *store, uint32_t token, bool recycle) {
+static int32_t end_token(plasmid_store *store, uint32_t token) {
 	pm_client *client = store->client;
-	const token_end end = {.token = token, .recycle = recycle};
 	if (client->base == NULL)
 		return 0; /* the client is detached, so all of its tokens have ended */
 	int32_t r = pm_store_lock(store, true);
 	if (r != 0)
-		return r == PLASMID_E_LOCK_TIMEOUT ? pm_postpone(client, end_locked, &end, sizeof end) : r;
-	end_locked(client, &end);
+		return r == PLASMID_E_LOCK_TIMEOUT ? pm_postpone(client, end_locked, &token, sizeof token) : r;
+	end_locked(client, &token);
 	pm_exit_call(store);
 	return 0;
 }
 
 /* Releases a token. If the store is already closed, holds the registry's mutex, because releasing the last token lets
  * the notifier thread detach the client. `closed` cannot change meanwhile: only the store's own thread closes it. */
-static int32_t end_safely(plasmid_store *store, uint32_t token, bool recycle) {
+PLASMID_API int32_t plasmid_forget(plasmid_store *store, uint32_t token) {
 	if (pm_load(&store->closed) == 0) {
-		int32_t r = pm_lane_wanted(store) ? end_in_lane(store, token, recycle) : PM_LANE_DECLINED;
-		return r == PM_LANE_DECLINED ? end_token(store, token, recycle) : r;
+		int32_t r = pm_lane_wanted(store) ? end_in_lane(store, token) : PM_LANE_DECLINED;
+		return r == PM_LANE_DECLINED ? end_token(store, token) : r;
 	}
 	pm_mutex_lock(&pm_registry_mutex);
-	int32_t r = end_token(store, token, recycle);
+	int32_t r = end_token(store, token);
 	pm_mutex_unlock(&pm_registry_mutex);
 	return r;
-}
-
-PLASMID_API int32_t plasmid_end(plasmid_store *store, uint64_t context) {
-	if (context >> 32 != store->client->index)
-		return pm_fail(PLASMID_E_INVALID, "the context does not belong to this store");
-	return end_safely(store, (uint32_t)context, false);
-}
-
-PLASMID_API int32_t plasmid_forget(plasmid_store *store, uint32_t token) {
-	return end_safely(store, token, true);
 }
 
 static __attribute__((noinline)) int32_t drain_in_lane(plasmid_store *store) {

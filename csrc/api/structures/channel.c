@@ -320,7 +320,8 @@ typedef struct channel_call {
 	uint32_t target;
 	uint64_t ms;
 	plasmid_ref failure;
-	bool again, sends, is_fallback;
+	uint32_t flags; /* enum plasmid_fail_flag */
+	bool again, sends;
 } channel_call;
 
 static int32_t run_step(pm_client *client, const void *arguments) {
@@ -372,14 +373,13 @@ PLASMID_API int32_t plasmid_channel_limit_lease(plasmid_store *store, uint32_t s
 
 static int32_t reject(const channel_call *call, pm_channel *channel) {
 	if (call->target == 0)
-		return pm_channel_reject(call->store, channel, call->party, call->row, NULL, 0, false);
+		return pm_channel_reject(call->store, channel, call->party, call->row, NULL, 0, 0);
 	pm_channel other;
 	uint32_t failure;
 	if (call->failure.slot == 0 || pm_locate_sealed(channel->client, call->failure.slot, call->failure.id, &failure) != 0)
 		failure = 0;
 	int32_t r = target_of(call->store, channel, call->target, &other);
-	return r != 0 ? r
-	              : pm_channel_reject(call->store, channel, call->party, call->row, &other, failure, call->is_fallback);
+	return r != 0 ? r : pm_channel_reject(call->store, channel, call->party, call->row, &other, failure, call->flags);
 }
 
 PLASMID_API int32_t plasmid_channel_reject(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
@@ -388,13 +388,9 @@ PLASMID_API int32_t plasmid_channel_reject(plasmid_store *store, uint32_t struct
 }
 
 PLASMID_API int32_t plasmid_channel_fail(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
-                                         uint32_t target, const plasmid_ref *failure, uint32_t is_fallback) {
-	const channel_call call = {.step = reject,
-	                           .party = receiver,
-	                           .row = row,
-	                           .target = target,
-	                           .failure = *failure,
-	                           .is_fallback = is_fallback != 0};
+                                         uint32_t target, const plasmid_ref *failure, uint32_t flags) {
+	const channel_call call = {
+			.step = reject, .party = receiver, .row = row, .target = target, .failure = *failure, .flags = flags};
 	return release(store, structure, call);
 }
 

@@ -60,6 +60,7 @@ static void move_to(pm_channel *channel, uint32_t slot) {
 	pm_channel_wake_all(channel); /* its waiters watch their rows of the old object */
 	memcpy(memory, channel->memory, PLASMID_CHANNEL_BYTES((uint64_t)channel->capacity));
 	memory->header.shared.changing = 1; /* its first use links the new rows */
+	memory->delivery.charged_order = 0; /* the bound does not include them */
 	/* Chosen as part of the move, so that a channel never moves twice. */
 	memory->header.shared.capacity = entry->references;
 	memory->header.unchosen &= ~(1u << CAPACITY);
@@ -108,13 +109,19 @@ static int32_t grow(plasmid_store *store, uint32_t structure, const uint32_t wan
 	return 0;
 }
 
-/* Turns a queue into a fan-out channel, unless a message is running or delayed. Its messages go to the current
- * receivers, or else to the first that joins. */
+/* Only a queue can change its mode, and only while no message is running or delayed. */
+static bool can_have_mode(pm_channel *channel, const uint32_t wanted[OPTIONS], uint32_t options) {
+	if ((options >> MODE & 1) == 0 || wanted[MODE] == value_of(channel, MODE))
+		return true;
+	if (channel->fans_out)
+		return false;
+	recall_batches(channel);
+	return channel->header->used == channel->header->shared.ready;
+}
+
+/* Turns a queue into a fan-out channel. Its messages go to the current receivers, or else to the first that joins. */
 static void fan_out(pm_channel *channel) {
 	pm_channel_header *header = channel->header;
-	recall_batches(channel);
-	if (header->used != header->shared.ready)
-		return;
 	pm_channel_begin(channel);
 	for (uint32_t i = 0; i < PLASMID_CHANNEL_PARTIES; i++)
 		channel->memory->receivers[i].fetched = 0;
@@ -125,17 +132,18 @@ static void fan_out(pm_channel *channel) {
 	pm_channel_finish(channel);
 }
 
-static void adopt(pm_channel *channel, const uint32_t wanted[OPTIONS], uint32_t options, bool may_restructure) {
+static void adopt(pm_channel *channel, const uint32_t wanted[OPTIONS], uint32_t options) {
 	plasmid_channel *shared = &channel->header->shared;
-	if ((options >> CAPACITY & 1) != 0 && wanted[CAPACITY] <= channel->capacity)
+	const bool has_capacity = (options >> CAPACITY & 1) != 0;
+	if ((has_capacity && wanted[CAPACITY] > channel->capacity) || !can_have_mode(channel, wanted, options))
+		return;
+	if (has_capacity)
 		pm_store(&shared->capacity, wanted[CAPACITY]);
 	if ((options >> OVERFLOW & 1) != 0)
 		pm_store(&shared->overflow, wanted[OVERFLOW]);
-	if ((options >> MODE & 1) != 0 && wanted[MODE] == PLASMID_CHANNEL_FANOUT && !channel->fans_out && may_restructure)
+	if ((options >> MODE & 1) != 0 && wanted[MODE] == PLASMID_CHANNEL_FANOUT && !channel->fans_out)
 		fan_out(channel);
-	for (uint32_t i = 0; i < OPTIONS; i++)
-		if ((options >> i & 1) != 0 && wanted[i] == value_of(channel, i))
-			pm_store(&channel->header->unchosen, channel->header->unchosen & ~(1u << i));
+	pm_store(&channel->header->unchosen, channel->header->unchosen & ~options);
 	pm_channel_wake_all(channel);
 }
 
@@ -149,17 +157,15 @@ PLASMID_API int32_t plasmid_channel_adopt(plasmid_store *store, uint32_t structu
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
-	/* A client of 0.3 would notice neither a move nor another mode. */
-	const bool may_restructure = !pm_has_live_old_clients(store->client);
 	r = pm_channel_of(store, structure, &channel);
-	if (r == 0 && may_restructure && (adoptable(&channel, wanted, stated) >> CAPACITY & 1) != 0 &&
-	    capacity > channel.capacity) {
-		/* If there is no space, the capacity stays as it is. */
+	if (r == 0 && (adoptable(&channel, wanted, stated) >> CAPACITY & 1) != 0 && capacity > channel.capacity &&
+	    can_have_mode(&channel, wanted, adoptable(&channel, wanted, stated))) {
+		/* If there is no space, nothing is adopted. */
 		r = grow(store, structure, wanted, stated, &channel, &locked);
 		r = locked ? pm_channel_of(store, structure, &channel) : r;
 	}
 	if (r == 0)
-		adopt(&channel, wanted, adoptable(&channel, wanted, stated), may_restructure);
+		adopt(&channel, wanted, adoptable(&channel, wanted, stated));
 	if (locked)
 		pm_exit_call(store);
 	return r;

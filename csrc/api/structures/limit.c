@@ -56,7 +56,7 @@ PLASMID_API int32_t plasmid_limit_use(plasmid_store *store, uint32_t table, uint
 	r = find_structures(store, table, overflow, &request);
 	if (r == 0)
 		r = pm_limit_use(store->client, &request, &limited, &locked);
-	/* Pin whenever the key has uses, not only after a take: release 0.4 records uses without pinning. */
+	/* Pin whenever the key has uses, not only after a take: a store of release 0.4 has uses without a pin. */
 	if (r >= 0 && limited.remaining < limit) {
 		const int32_t pinned = pin_structures(store->client, &request, &locked);
 		r = pinned != 0 ? pinned : r;
@@ -69,20 +69,5 @@ PLASMID_API int32_t plasmid_limit_use(plasmid_store *store, uint32_t table, uint
 
 PLASMID_API int32_t plasmid_limit(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
                                   uint32_t limit, uint32_t window_ms) {
-	return plasmid_limit_at(store, structure, key_bytes, uses, limit, window_ms, 0);
-}
-
-PLASMID_API int32_t plasmid_limit_at(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
-                                     uint32_t limit, uint32_t window_ms, double now_ms) {
-	return plasmid_limit_use(store, structure, 0, PLASMID_LIMIT_TAKE, key_bytes, uses, limit, window_ms, 0, now_ms);
-}
-
-PLASMID_API int32_t plasmid_limit_peek(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
-                                       uint32_t limit, uint32_t window_ms, double now_ms) {
-	return plasmid_limit_use(store, structure, 0, PLASMID_LIMIT_PEEK, key_bytes, uses, limit, window_ms, 0, now_ms);
-}
-
-PLASMID_API int32_t plasmid_limit_reset(plasmid_store *store, uint32_t structure, uint32_t key_bytes,
-                                        uint32_t window_ms, double now_ms) {
-	return plasmid_limit_use(store, structure, 0, PLASMID_LIMIT_RESET, key_bytes, 1, 1, window_ms, 0, now_ms);
+	return plasmid_limit_use(store, structure, 0, PLASMID_LIMIT_TAKE, key_bytes, uses, limit, window_ms, 0, 0);
 }

@@ -161,22 +161,6 @@ PLASMID_API int32_t plasmid_contain(plasmid_store *store, uint32_t structure, ui
 	return r;
 }
 
-PLASMID_API int32_t plasmid_notify(plasmid_store *store, uint32_t key) {
-	int32_t r = pm_usable(store);
-	if (r == 0)
-		pm_notify_now(store->client, key);
-	return r;
-}
-
-PLASMID_API int32_t plasmid_listen(plasmid_store *store, uint32_t key) {
-	int32_t r = pm_usable(store);
-	if (r != 0)
-		return r;
-	pm_watch_anything(store);
-	pm_wait_register(store->client, key);
-	return 0;
-}
-
 /* ---- claims ---------------------------------------------------------------------------------------- */
 
 /* Sets *table to the claim table that is stored in the structure. Requires the lock. */

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "segment/wait/awaited_names.h"
-#include "segment/client/descriptors.h"
 #include "base/error.h"
 #include "process/notifier.h"
 #include "object/lifecycle/lifecycle.h"
@@ -12,6 +11,7 @@
 #include "object/table/object_table.h"
 #include "object/table/lookup.h"
 #include "platform/cpu/atomic.h"
+#include "platform/files/file.h"
 #include "platform/sockets/wake_socket.h"
 #include "platform/time/clock.h"
 #include "platform/threads/futex.h"
@@ -310,7 +310,7 @@ PLASMID_API int32_t plasmid_wake_fd(plasmid_store *store) {
 	/* Resend a pending wake-up. An event from before this socket existed sent its datagram elsewhere or not at all. Later
 	 * events would then send none, assuming that one is already on its way. */
 	if (r >= 0 && (pm_load(&store->wake_sent) != 0 || (is_new && pm_load(&store->armed) != 0)))
-		pm_wake_socket_send(pm_wake_sender_fd(store->client), store->wake_socket_name, store->client->notifier.wake_key);
+		pm_notify_send(store);
 	pm_mutex_unlock(&pm_registry_mutex);
 	return r;
 }
@@ -337,6 +337,11 @@ PLASMID_API int32_t plasmid_end_with(uint32_t parent) {
 
 PLASMID_API int32_t plasmid_output_pair(int32_t *ends) {
 	return pm_socket_pair(ends) == 0 ? 0 : pm_fail_errno("creating the sockets for a worker's output");
+}
+
+PLASMID_API int32_t plasmid_memory_file(const char *name) {
+	int file = pm_file_in_memory(name);
+	return file >= 0 ? file : pm_fail_errno("creating a file in memory");
 }
 
 PLASMID_API int32_t plasmid_wake_fd_close(int32_t fd) {
@@ -381,24 +386,6 @@ PLASMID_API int32_t plasmid_wake_count(plasmid_store *store) {
 PLASMID_API int32_t plasmid_yield(void) {
 	pm_thread_yield();
 	return 0;
-}
-
-PLASMID_API int32_t plasmid_woken(plasmid_store *store) {
-	if (!is_open(store))
-		return -1;
-	/* Keep wake-ups enabled for the waiters outside the returned groups. The caller does not recheck those, so they would
-	 * not enable wake-ups again themselves. */
-	if (pm_load(&store->waits) != 0)
-		pm_notify_arm(store);
-	const pm_woken woken = pm_take_woken(store);
-	const uint32_t groups = woken.groups | (uint32_t)woken.keys;
-	return groups == 0 ? -1 : (int32_t)groups;
-}
-
-PLASMID_API int32_t plasmid_group_of(plasmid_store *store, uint32_t name_bytes) {
-	if (name_bytes > PLASMID_NAME_BYTES)
-		return -1;
-	return (int32_t)pm_name_group(pm_name_hash(store->client, store->exchange->name, name_bytes));
 }
 
 /* Starts watching for freed space: the next plasmid_wait_space returns at once if any is freed from now on. See
@@ -517,11 +504,6 @@ PLASMID_API int32_t plasmid_wait_space(plasmid_store *store, uint32_t timeout_ms
 PLASMID_API int32_t plasmid_queue(plasmid_store *store) {
 	int32_t r = pm_usable(store);
 	return r != 0 ? r : (int32_t)pm_queue_ticket(store->client);
-}
-
-PLASMID_API int32_t plasmid_queue_busy(plasmid_store *store) {
-	int32_t r = pm_usable(store);
-	return r != 0 ? r : pm_load(&store->client->super->queued) != 0;
 }
 
 PLASMID_API int32_t plasmid_queue_served(plasmid_store *store, uint32_t is_served) {

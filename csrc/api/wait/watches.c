@@ -347,7 +347,7 @@ static void check_group(plasmid_store *store, uint32_t group) {
 		pm_wait_register(store->client, bucket);
 		check_bucket(store, bucket);
 	}
-	/* An earlier release wakes the session, and does not say for which structure. */
+	/* A wake-up for all groups, or one that found no waiting loop (pm_notify_topic), does not say for which structure. */
 	if (table->lists->structures != 0 && table->session_key % PM_WAKE_GROUPS == group) {
 		pm_wait_register(store->client, table->session_key);
 		check_structures(store, false, UNLIMITED);
@@ -388,7 +388,8 @@ static pm_woken take(uint64_t *keys, uint32_t *groups) {
 	return woken;
 }
 
-pm_woken pm_take_woken(plasmid_store *store) {
+/* Returns what the store was woken for since the last call. */
+static pm_woken take_woken(plasmid_store *store) {
 	pm_client *client = store->client;
 	pm_client_record *record = &client->records[client->slot];
 	if (pm_load(&client->stores.count) == 1) {
@@ -418,7 +419,7 @@ PLASMID_API int32_t plasmid_waiters_check(plasmid_store *store, uint32_t is_peri
 		return r;
 	/* The waiters that are not due will not do this themselves. */
 	pm_notify_arm(store);
-	const pm_woken woken = pm_take_woken(store);
+	const pm_woken woken = take_woken(store);
 	for (uint32_t groups = woken.groups; groups != 0; groups &= groups - 1)
 		check_group(store, (uint32_t)__builtin_ctz(groups));
 	check_keys(store, woken.keys);

@@ -28,9 +28,6 @@ void pm_watch_events(plasmid_store *store);
 /* Arms the store, for a waiter that has to be polled after every wake-up. */
 void pm_watch_anything(plasmid_store *store);
 
-/* Returns what the store was woken for since its last call. */
-pm_woken pm_take_woken(plasmid_store *store);
-
 void pm_watches_free(plasmid_store *store);
 
 #endif

@@ -57,7 +57,8 @@ static int32_t put_locked(plasmid_store *store, const plasmid_item *item, const 
 /* Puts a small object under the lock. Not inlined, so that its lock-free caller does not pay for the error recovery
  * setup that taking the lock needs (PM_UNWIND_POINT in segment/lock/lock.h). */
 static __attribute__((noinline)) int32_t put_small_locked(plasmid_store *store, uint32_t bytes, bool preallocated) {
-	const plasmid_item item = {.inband = (uint64_t)(uintptr_t)store->exchange->data, .inband_bytes = bytes};
+	const plasmid_item item = {
+			.inband = (uint64_t)(uintptr_t)store->exchange->data, .inband_bytes = bytes, .flags = PLASMID_ITEM_TRANSIENT};
 	pm_object_layout layout;
 	bool locked = true;
 	int32_t r = pm_object_layout_of(store->client, &item, &layout);
@@ -108,7 +109,8 @@ static __attribute__((noinline)) int32_t put_small_slow(plasmid_store *store, ui
 static __attribute__((noinline)) int32_t put_exchange(plasmid_store *store, uint32_t bytes) {
 	if (bytes > PLASMID_DATA_BYTES)
 		return pm_fail(PLASMID_E_INVALID, "%u bytes do not fit into the exchange", bytes);
-	plasmid_item item = {.inband = (uint64_t)(uintptr_t)store->exchange->data, .inband_bytes = bytes};
+	plasmid_item item = {
+			.inband = (uint64_t)(uintptr_t)store->exchange->data, .inband_bytes = bytes, .flags = PLASMID_ITEM_TRANSIENT};
 	int32_t r = plasmid_put_many(store, &item, 1);
 	if (r != 0)
 		return r;

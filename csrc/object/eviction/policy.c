@@ -37,7 +37,7 @@ void pm_eviction_remove(pm_client *client, uint32_t slot) {
 		return;
 	if (super->hand == slot)
 		advance(super, entry);
-	else if (super->behind_hand > 0 && entry->stamp < pm_entry_linked(client, super->hand)->stamp)
+	else if (super->hand != 0 && super->behind_hand > 0 && entry->stamp < pm_entry_linked(client, super->hand)->stamp)
 		super->behind_hand--;
 	pm_list_remove(client, slot);
 }

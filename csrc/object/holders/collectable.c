@@ -1,7 +1,6 @@
 #include "object/holders/collectable.h"
 
 #include "base/racy.h"
-#include "object/holders/unshared.h"
 #include "segment/layout/entry.h"
 #include "segment/lock/lock.h"
 
@@ -48,21 +47,12 @@ static bool has_stopped_holder(const pm_client *client, uint32_t slot, client_st
 	return false;
 }
 
-/* The creator of an unshared object removes it once the others have collected their views. It collects its own itself. */
-PM_RACY static bool is_left_by_creator(const pm_client *client, uint32_t slot) {
-	const pm_entry *entry = pm_entry_at(client, slot);
-	const uint32_t creator = pm_word_creator(pm_load(&entry->word)) - 1;
-	return pm_is_unshared(entry) && creator != client->slot && creator / 64 < client->plan.holder_words &&
-	       (holder_bits(client, slot, creator / 64) >> creator % 64 & 1) == 0;
-}
-
-/* With `is_own`, the result is what a garbage collection of this process may release. */
-PM_RACY static uint32_t collectable_granules(const pm_client *client, uint32_t slot, bool is_own) {
+PM_RACY static uint32_t collectable_granules(const pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t state = pm_state_of(entry), granules = entry->granules;
-	bool ends = pm_entry_transient(entry) || (is_own && is_left_by_creator(client, slot));
-	bool collectable = state == PLASMID_SEALED ? ends && !pm_entry_pinned(entry) && entry->contained == 0
-	                                           : is_removed(state) && entry->node != 0;
+	bool collectable = state == PLASMID_SEALED
+	                       ? pm_entry_transient(entry) && !pm_entry_pinned(entry) && entry->contained == 0
+	                       : is_removed(state) && entry->node != 0;
 	return collectable && granules >= PM_COLLECTABLE_GRANULES ? granules : 0;
 }
 
@@ -71,7 +61,7 @@ PM_RACY static void sweep(pm_client *client, uint32_t used, uint32_t count) {
 	uint32_t slot = pm_load_relaxed(&client->held.large_sweep);
 	for (uint32_t i = 0; i < count && i < used; i++) {
 		slot = slot < used ? slot + 1 : 1;
-		if (is_held_by(client, slot, (pm_holder_filter){.others = true}) && collectable_granules(client, slot, false))
+		if (is_held_by(client, slot, (pm_holder_filter){.others = true}) && collectable_granules(client, slot))
 			pm_large_set_add(client, slot);
 	}
 	pm_store_relaxed(&client->held.large_sweep, slot);
@@ -81,7 +71,7 @@ PM_RACY static bool belongs_in_set(const pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	if (pm_state_of(entry) == PLASMID_ABSENT || !pm_may_be_large(entry))
 		return false;
-	return is_held_by(client, slot, (pm_holder_filter){.own = true}) || collectable_granules(client, slot, false) != 0;
+	return is_held_by(client, slot, (pm_holder_filter){.own = true}) || collectable_granules(client, slot) != 0;
 }
 
 /* Returns the granules of a member that passes the filter. Removes it from the set if it no longer belongs there. */
@@ -93,7 +83,7 @@ PM_RACY static uint32_t visit(pm_client *client, uint32_t slot, pm_holder_filter
 			return 0;
 		pm_large_set_add(client, slot);
 	}
-	const uint32_t granules = collectable_granules(client, slot, !filter.others);
+	const uint32_t granules = collectable_granules(client, slot);
 	const bool counts = granules != 0 && is_held_by(client, slot, filter);
 	return counts && !(filter.skips_stopped && has_stopped_holder(client, slot, states)) ? granules : 0;
 }

@@ -27,8 +27,9 @@ void pm_inherit_pins(pm_client *client, uint32_t slot, uint32_t replaced) {
 	if (replaced == 0 || (pm_entry_plain_pins(old) == 0 && !old->name_pins))
 		return;
 	const uint32_t moved = pm_entry_plain_pins(old) - version_pins(old);
+	const bool wants_pin = entry->pins != 0 || entry->name_pins;
 	entry->pins = moved;
-	entry->name_pins = old->name_pins || moved == 0;
+	entry->name_pins = wants_pin && (old->name_pins || moved == 0);
 	/* A pin by name ends with the commit. So whenever this process dies, the name is pinned and no old version is. */
 	old->name_pins = 1;
 	pm_store(&old->pins, old->pins - moved);

@@ -11,8 +11,8 @@
 /* Call it before adding a counted pin by ref. */
 void pm_version_pin_note(pm_entry *entry);
 
-/* Gives the draft in `slot` the pins of `replaced`, in place of its own, unless `replaced` has none. Call it directly
- * before the commit. */
+/* Gives the draft in `slot` the pins of `replaced`, in place of its own, unless `replaced` has none. A draft without
+ * a pin is meant to be evictable, so it gets only the counted ones. Call it directly before the commit. */
 void pm_inherit_pins(pm_client *client, uint32_t slot, uint32_t replaced);
 
 #endif

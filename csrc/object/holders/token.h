@@ -1,7 +1,7 @@
 /* token.h - tokens: numbers that represent leases, handles and drafts in buffers that JavaScript owns.
  *
  * *Ending* a token drops its lease, handle or draft. That happens once: when its buffer is released, on an explicit
- * plasmid_end, or when its store closes. The number is recycled only after the buffer's deallocator has run, so the
+ * plasmid_forget, or when its store closes. The number is recycled only after the buffer's deallocator has run, so the
  * garbage collector never holds a reused number.
  *
  *   take --> live --end--> ended --released--> recycled

@@ -244,7 +244,8 @@ static bool put_named(plasmid_store *store, plasmid_item *item, uint32_t granule
 	const bool inherits = old != 0 && store->condition.given && store->condition.updates;
 	if (inherits && pm_entry_plain_pins(replaced) != 0)
 		return false; /* moving counted pins takes the lock */
-	if (!put(store, item, granules, inherits && replaced->name_pins ? PLASMID_ITEM_PIN_NAME : item->flags, order))
+	const bool keeps_pin = inherits && replaced->name_pins && (item->flags & PLASMID_ITEM_PIN) != 0;
+	if (!put(store, item, granules, keeps_pin ? PLASMID_ITEM_PIN_NAME : item->flags, order))
 		return false;
 	lane->order = order > lane->order ? order : lane->order;
 	if (old != 0) {

@@ -64,8 +64,8 @@ static void preallocate(plasmid_store *store, uint32_t slot, uint32_t node, uint
 	entry->name_capacity = 0;
 	entry->name_order = 0;
 	entry->linked = entry->pins = entry->contained = entry->pin_records = 0;
-	entry->named = entry->charged = entry->name_pins = entry->promised = entry->expires = entry->transient = 0;
-	entry->watched = 0;
+	entry->named = entry->charged = entry->name_pins = entry->promised = entry->expires = entry->watched = 0;
+	entry->transient = 1;
 	entry->creator_epoch = client->epoch;
 	if (!pm_evictable(entry)) /* the list is sorted by stamp */
 		entry->stamp = client->super->clock;

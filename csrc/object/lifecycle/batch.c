@@ -21,8 +21,7 @@ void pm_batch_add(pm_client *client, uint32_t slot, uint32_t next) {
 
 void pm_batch_set_lookup(pm_client *client, uint32_t slot, const pm_name_lookup *lookup) {
 	pm_entry *entry = pm_entry_at(client, slot);
-	if (entry->name_bytes != 0) /* see object/holders/unshared.h */
-		pm_store_relaxed(&entry->name_hash, lookup->hash);
+	pm_store_relaxed(&entry->name_hash, lookup->hash);
 	REPLACES(entry) = lookup->replaces;
 }
 

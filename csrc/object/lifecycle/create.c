@@ -11,7 +11,6 @@
 #include "object/lifecycle/lifecycle.h"
 #include "object/table/payload_sum.h"
 #include "object/lifecycle/promise.h"
-#include "object/holders/unshared.h"
 #include "object/holders/holder_bits.h"
 #include "object/table/name_index.h"
 #include "segment/lock/lock.h"
@@ -48,8 +47,6 @@ static inline __attribute__((always_inline)) void fill(pm_client *client, uint32
 	if (!promised) {
 		uint32_t id[4];
 		pm_id_generate(client, id);
-		if (__builtin_expect((item->flags & PLASMID_ITEM_UNSHARED) != 0, 0))
-			pm_unshared_set(entry, id);
 		for (int i = 0; i < 4; i++)
 			pm_store_relaxed(&entry->id[i], id[i]);
 		entry->pins = (item->flags & PLASMID_ITEM_PIN) != 0;
@@ -115,7 +112,8 @@ void pm_entry_publish(pm_client *client, uint32_t slot, const void *inband) {
 }
 
 void pm_entry_fill_reserved(pm_client *client, uint32_t slot, uint32_t node) {
-	const plasmid_item nothing = {0};
+	/* A put without the lock cannot set the flag, which shares its byte with bits that a rebuild writes. */
+	const plasmid_item nothing = {.flags = PLASMID_ITEM_TRANSIENT};
 	fill(client, slot, node, &nothing, 0, 0, false);
 	set_extent(client, slot, node);
 }

@@ -113,11 +113,6 @@ void pm_event_death(pm_client *client, uint32_t record) {
 }
 
 void pm_subscribers_add(pm_client *client, int32_t count) {
-	if (count > 0 && !pm_subscribed(client)) {
-		/* A subscriber may learn the ids of existing objects without a record, so plasmid_event_count must change. */
-		pm_store(&client->super->event_tail, client->super->event_head);
-		pm_store(&client->super->event_next, client->super->event_next + 1);
-	}
 	client->records[client->slot].subscriptions += (uint32_t)count;
 	pm_store(&client->super->subscribers, client->super->subscribers + (uint32_t)count);
 }

@@ -22,16 +22,9 @@ static uint64_t server_id(const pm_client *client) {
 	return 0;
 }
 
-void pm_remote_frees_accept(pm_client *client) {
-	client->super->free_confirmer = id_of(client, client->slot);
-}
-
 void pm_remote_free_request(pm_client *client, uint32_t slot) {
 	pm_superblock *super = client->super;
-	if (!pm_promise_is_copy(client, slot) || super->node != PM_NODE || super->free_confirmer == 0)
-		return;
-	const uint64_t server = server_id(client);
-	if (server != 0 && server != super->free_confirmer)
+	if (!pm_promise_is_copy(client, slot) || super->node != PM_NODE)
 		return;
 	pm_store(&super->has_remote_frees, 1);
 	client->promises[slot].priority = PM_FREE_UNREAD;

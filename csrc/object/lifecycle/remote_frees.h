@@ -8,10 +8,7 @@
 
 #include "object/lifecycle/promise.h"
 
-/* Records that this client, the store's server, confirms requests. A server of release 0.4 does not. */
-void pm_remote_frees_accept(pm_client *client);
-
-/* Call before freeing an object. Does nothing for a local one, or if no server would confirm the request. */
+/* Call before freeing an object. Does nothing for a local one, or if the store is not a node. */
 void pm_remote_free_request(pm_client *client, uint32_t slot);
 
 /* Removes the slot's request, if it has one. */

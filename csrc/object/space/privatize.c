@@ -152,12 +152,12 @@ static bool release_references(pm_client *client, const pm_entry *entry) {
 
 /* Moves one object's views to private memory. Returns 1 if that freed its extent, 0 if the object has changed or cannot
  * move, NO_MEMORY, or a lock error. */
-static int32_t move(pm_client *client, uint32_t store, const victim *which, bool *locked) {
+static int32_t move(pm_client *client, uint32_t store, const victim *which, uint64_t limit, bool *locked) {
 	pm_privatizing it;
 	uint32_t slot = which->slot, tokens[PM_PRIVATE_PARTS] = {0};
 	const pm_entry *entry = pm_entry_at(client, slot);
 	if (pm_load(&entry->word) != pm_load(&which->word) || !is_movable(client, slot) ||
-	    !pm_privatize_begin(client, slot, &it))
+	    !pm_privatize_begin(client, slot, limit, &it))
 		return 0;
 	bool copied = take_tokens(client, store, &it, tokens);
 	if (pm_state_of(entry) == PLASMID_SEALED) {
@@ -199,7 +199,7 @@ int32_t pm_privatize(pm_client *client, uint32_t store, uint64_t limit, bool *lo
 		               (unsigned long long)limit, (unsigned long long)used);
 	int32_t moved = 0;
 	for (uint32_t i = 0; i < count; i++) {
-		int32_t r = move(client, store, &victims[i], locked);
+		int32_t r = move(client, store, &victims[i], limit, locked);
 		if (r < 0)
 			return !*locked || moved == 0 ? r : moved;
 		moved += r;

@@ -3,14 +3,12 @@
 #include "object/space/free_pages.h"
 #include "object/space/table_pages.h"
 #include "object/table/tombstones.h"
-#include "platform/time/clock.h"
 #include "segment/client/descriptors.h"
 #include "segment/lock/lane_lock.h"
 #include "segment/lock/lock.h"
 #include "segment/layout/table_offsets.h"
 
 #define ROUNDING_PAGES 64u
-#define OLD_CLIENTS_PAUSE_MS 1000u
 
 uint64_t pm_allocated_bytes(const pm_client *client) {
 	pm_file_info info;
@@ -64,36 +62,24 @@ int32_t pm_reserving_end(pm_client *client, int32_t result, bool *locked) {
 static bool is_anyone_reserving(const pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		const pm_client_record *record = &client->records[i];
-		if (pm_load(&record->state) != PM_CLIENT_FREE && pm_load(&record->reserving) != 0 && !pm_record_is_old(record) &&
+		if (pm_load(&record->state) != PM_CLIENT_FREE && pm_load(&record->reserving) != 0 &&
 		    pm_client_alive(client, i, pm_load(&record->epoch)))
 			return true;
 	}
 	return false;
 }
 
-/* A client of 0.3 does not announce its reservations. It repeats one that was punched, so it only needs time for that. */
-static bool spares_old_clients(pm_client *client) {
-	if (!pm_has_old_clients(client))
-		return false;
-	const uint64_t now = pm_monotonic_ms();
-	if (now < client->strays.next_ms)
-		return true;
-	client->strays.next_ms = now + OLD_CLIENTS_PAUSE_MS;
-	return false;
-}
-
 int32_t pm_stray_pages_return(pm_client *client, uint32_t *cursor, uint64_t *bytes) {
 	const uint64_t before = pm_stray_bytes(client);
-	if (before == 0 || is_anyone_reserving(client) ||
-	    (*cursor == 0 && (before == client->strays.remainder || spares_old_clients(client))))
+	if (before == 0 || is_anyone_reserving(client) || (*cursor == 0 && before == client->strays.remainder))
 		return 0;
 	int32_t r = *cursor == 0 ? pm_table_pages_punch(client) : 0;
 	if (r >= 0)
 		r = pm_free_pages_punch_missing(client, cursor);
 	const uint64_t after = pm_stray_bytes(client);
 	*bytes += after < before ? before - after : 0;
-	/* Don't repeat a pass that found nothing, unless it had to skip the tables. */
-	if (r == 0 && *bytes == 0 && !pm_has_old_clients(client))
+	/* Don't repeat a pass that found nothing. */
+	if (r == 0 && *bytes == 0)
 		client->strays.remainder = after;
 	return r;
 }

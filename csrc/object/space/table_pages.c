@@ -10,23 +10,6 @@
 
 #define ROWS_PER_STEP 32768u
 
-bool pm_has_old_clients(const pm_client *client) {
-	for (uint32_t i = 0; i < client->plan.max_clients; i++)
-		if (pm_load(&client->records[i].state) != PM_CLIENT_FREE && pm_record_is_old(&client->records[i]))
-			return true;
-	return false;
-}
-
-bool pm_has_live_old_clients(const pm_client *client) {
-	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
-		const pm_client_record *record = &client->records[i];
-		if (pm_load(&record->state) != PM_CLIENT_FREE && pm_record_is_old(record) &&
-		    pm_client_alive(client, i, pm_load(&record->epoch)))
-			return true;
-	}
-	return false;
-}
-
 static bool is_absent(const pm_client *client, uint32_t slot) {
 	return pm_state_of(pm_entry_at(client, slot)) == PLASMID_ABSENT;
 }
@@ -55,8 +38,6 @@ static void lower_slots(pm_client *client) {
 void pm_table_pages_mark_idle(pm_client *client) {
 	pm_superblock *super = client->super;
 	pm_heap *heap = &super->heap;
-	if (pm_has_old_clients(client))
-		return;
 	if (super->entries_used > PM_FIRST_SLOTS && super->objects <= super->entries_used / 2)
 		lower_slots(client);
 	if (heap->node_high > PM_FIRST_SLOTS && heap->used_count + heap->free_count <= heap->node_high / 2)
@@ -88,7 +69,7 @@ static void retire_slots(pm_client *client, uint32_t count) {
 void pm_table_pages_limit(pm_client *client, uint32_t slots) {
 	pm_superblock *super = client->super;
 	pm_trims_count(client); /* another process may be reserving rows beyond the limit */
-	if (super->entries_reserved <= slots || pm_has_live_old_clients(client))
+	if (super->entries_reserved <= slots)
 		return;
 	lower_slots(client);
 	const uint32_t entries = slots > pm_slots_used(client) ? slots : pm_slots_used(client);
@@ -105,7 +86,7 @@ int32_t pm_table_pages_return(pm_client *client) {
 	const uint32_t nodes = shrunk(super->nodes_reserved, super->heap.node_high);
 	if (entries < super->entries_reserved && !pm_events_release_slots(client, entries))
 		entries = super->entries_reserved;
-	if ((entries == super->entries_reserved && nodes == super->nodes_reserved) || pm_has_old_clients(client))
+	if (entries == super->entries_reserved && nodes == super->nodes_reserved)
 		return 0;
 	if (entries < super->entries_reserved)
 		retire_slots(client, entries);
@@ -119,8 +100,6 @@ int32_t pm_table_pages_return(pm_client *client) {
 int32_t pm_table_pages_punch(pm_client *client) {
 	const pm_superblock *super = client->super;
 	const pm_plan *plan = &client->plan;
-	if (pm_has_old_clients(client))
-		return 0;
 	PM_VERIFY(pm_slots_used(client) <= super->entries_reserved && super->nodes_reserved == super->heap.node_reserved);
 	pm_range ranges[PM_TABLE_RANGES + 2];
 	uint32_t count = pm_plan_spare_ranges(plan, super->entries_reserved, super->nodes_reserved, ranges);

@@ -5,25 +5,13 @@
  * is still far above the marks, so tables that fill up again in between keep their pages.
  *
  * A returned row reads as an ABSENT entry, which is what a reader with a stale slot must find. If the file system has no
- * page for that reader, recovery/truncation.h provides the zeros. Clients of 0.3 cannot do that, and do not notice that a
- * table has shrunk while they grow it. So nothing happens here while one of them is attached.
+ * page for that reader, recovery/truncation.h provides the zeros.
  *
  * All functions require the lock. */
 #ifndef PM_OBJECT_TABLE_PAGES_H
 #define PM_OBJECT_TABLE_PAGES_H
 
 #include "segment/client/client.h"
-
-/* Returns true for a client of 0.3, which leaves `gc_epoch` alone. */
-static inline bool pm_record_is_old(const pm_client_record *record) {
-	return pm_load_relaxed(&record->gc_epoch) != pm_load(&record->epoch);
-}
-
-/* Returns true if a client of 0.3 is attached. */
-bool pm_has_old_clients(const pm_client *client);
-
-/* Like the previous function, but ignores clients that have died and are not reaped yet. */
-bool pm_has_live_old_clients(const pm_client *client);
 
 /* Shrinks the object table to `slots`, or as far as its objects allow. */
 void pm_table_pages_limit(pm_client *client, uint32_t slots);

@@ -7,6 +7,7 @@
 #include "base/progress.h"
 #include "object/structures/channel_isolation.h"
 #include "object/structures/channel_prefetch.h"
+#include "object/structures/channel_share.h"
 #include "object/structures/channel_timers.h"
 #include "object/table/lookup.h"
 #include "object/table/object_table.h"
@@ -410,25 +411,6 @@ static int32_t dead_letter(const plasmid_store *store, pm_channel *channel, uint
 	return 1;
 }
 
-int32_t pm_channel_reject(const plasmid_store *store, pm_channel *channel, uint32_t receiver, uint32_t index,
-                          pm_channel *target, uint32_t failure, bool is_fallback) {
-	if (!pm_channel_has_party(store, channel, receiver, false) || index - 1 >= channel->capacity || channel->fans_out)
-		return 0;
-	pm_channel_begin(channel);
-	int32_t r = holds(channel, receiver, index);
-	if (r != 0 && target != NULL && pm_channel_is_readable(channel, index, pm_channel_message(channel, index))) {
-		const uint32_t known = is_fallback ? pm_channel_failure(channel, index) : 0;
-		r = dead_letter(store, channel, index, target, known != 0 ? known : failure);
-	} else if (r != 0) {
-		pm_channel_remove(channel, index);
-		channel->header->dropped++;
-	}
-	wake_and_finish(channel);
-	return r;
-}
-
-/* ---- repairing and restoring --------------------------------------------------------------------------- */
-
 /* Returns 1 if a queue has room for a message without dropping another, or else FULL or ENDED. */
 static int32_t find_free_row(pm_channel *channel) {
 	if (channel->header->shared.ended != 0)
@@ -439,6 +421,39 @@ static int32_t find_free_row(pm_channel *channel) {
 	pm_channel_finish(channel);
 	return channel->header->used < pm_channel_limit(channel) ? 1 : PLASMID_CHANNEL_FULL;
 }
+
+static int32_t move_within_share(pm_channel *channel, uint32_t index, pm_channel *target, uint32_t failure) {
+	const int32_t r = find_free_row(target);
+	if (r != 1)
+		return r;
+	if (!pm_channel_charge(target, pm_channel_message(channel, index), failure))
+		return PLASMID_CHANNEL_FULL;
+	move(channel, index, target, failure);
+	pm_channel_confirm_charge(target);
+	return 1;
+}
+
+int32_t pm_channel_reject(const plasmid_store *store, pm_channel *channel, uint32_t receiver, uint32_t index,
+                          pm_channel *target, uint32_t failure, uint32_t flags) {
+	if (!pm_channel_has_party(store, channel, receiver, false) || index - 1 >= channel->capacity || channel->fans_out)
+		return 0;
+	pm_channel_begin(channel);
+	int32_t r = holds(channel, receiver, index);
+	if (r != 0 && target != NULL && pm_channel_is_readable(channel, index, pm_channel_message(channel, index))) {
+		const uint32_t known = (flags & PLASMID_FAIL_FALLBACK) != 0 ? pm_channel_failure(channel, index) : 0;
+		if (known != 0)
+			failure = known;
+		r = (flags & PLASMID_FAIL_WITHIN_SHARE) != 0 ? move_within_share(channel, index, target, failure)
+		                                             : dead_letter(store, channel, index, target, failure);
+	} else if (r != 0) {
+		pm_channel_remove(channel, index);
+		channel->header->dropped++;
+	}
+	wake_and_finish(channel);
+	return r;
+}
+
+/* ---- repairing and restoring --------------------------------------------------------------------------- */
 
 /* Returns true if the message in a row is READY, after taking it back if a receiver has only fetched it. */
 static bool make_ready(pm_channel *channel, uint32_t index) {
@@ -513,7 +528,7 @@ static int32_t restore_message(pm_channel *channel, const plasmid_queued *saved)
 int32_t pm_channel_restore(pm_channel *channel, plasmid_channel_load *load, const plasmid_queued *messages,
                            uint32_t count) {
 	pm_channel_delivery *journal = channel->delivery;
-	/* The recovery of an earlier release leaves the journal open. */
+	/* In a store that an earlier release has recovered, the journal may still be open. */
 	pm_channel_finish_restore(channel);
 	if (journal->snapshot != load->snapshot) {
 		pm_store(&journal->restored, 0);

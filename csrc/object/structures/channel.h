@@ -41,7 +41,7 @@ int32_t pm_channel_renew(const plasmid_store *store, pm_channel *channel, uint32
 
 /* Implements plasmid_channel_fail. `target` is another queue, or NULL to drop the message. `failure` is a slot, or 0. */
 int32_t pm_channel_reject(const plasmid_store *store, pm_channel *channel, uint32_t receiver, uint32_t index,
-                          pm_channel *target, uint32_t failure, bool is_fallback);
+                          pm_channel *target, uint32_t failure, uint32_t flags);
 
 /* These implement plasmid_channel_move, plasmid_channel_purge and plasmid_channel_restore. */
 int32_t pm_channel_move(pm_channel *channel, const plasmid_queued *message, pm_channel *target);

@@ -1,8 +1,8 @@
 /* channel_failures.h - why a dead letter failed.
  *
  * A *failure* is an object that describes a message's last attempt. A channel's rows have no space for it, so a separate
- * structure with the channel's name refers to it: the *failure table*, with one reference per row. Earlier releases
- * reuse rows without updating the table, so each reference is tagged with a hash of its message.
+ * structure with the channel's name refers to it: the *failure table*, with one reference per row. Each reference is
+ * tagged with a hash of its message, because a stored channel may have rows that were reused without updating the table.
  *
  * A channel can grow, so the table has sections: the first covers PLASMID_CHANNEL_FAILURE_ROWS rows, and each later one
  * doubles the total. Callers create them. A row whose section is missing or on disk has no failure.

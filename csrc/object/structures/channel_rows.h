@@ -119,7 +119,11 @@ typedef struct pm_channel_delivery {
 	uint32_t restored;    /* the number of its last message that has been added */
 	uint32_t restore_row; /* written last; if this row has a message, `restoring` has been added too; 0: none */
 	uint32_t restoring;
-	uint32_t reserved[133];
+	/* An upper bound of the channel's size: see object/structures/channel_share.h. */
+	uint32_t charged_objects;
+	uint64_t charged_bytes;
+	uint64_t charged_order; /* the bound is valid while this is the header's `order` */
+	uint32_t reserved[128];
 } pm_channel_delivery;
 
 typedef struct pm_channel_memory {

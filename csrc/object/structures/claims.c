@@ -9,6 +9,7 @@
 #define WAKE_MS 100u /* a woken waiter is skipped if it does not retry within this time */
 #define TURN_NS (PLASMID_CLAIM_TURN_MS * 1000000ull)
 #define TOKEN_SHIFT 8u /* fencing tokens are times in units of 256 ns, so they stay below 2^53 for 70 years */
+#define TOKEN_EPOCH_NS 1735689600000000000ull /* the start of 2025; an earlier time means that the clock is not set */
 
 pm_claim_table pm_claim_table_of(const pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
@@ -103,13 +104,15 @@ static void begin_turn(plasmid_store *store, const pm_claim_table *table, uint64
 	store->turn_ns = now_ns;
 }
 
-/* Returns a ticket greater than all earlier ones of this structure. Tickets are based on the clock, so this holds even
- * if the structure was evicted and recreated. */
-static uint64_t next_ticket(const pm_claim_table *table, uint64_t now_ns) {
+/* Returns a ticket greater than all earlier ones of this structure. They start from the Unix time, so this also
+ * holds if the structure was recreated, as after a reboot. */
+static uint64_t next_ticket(const pm_claim_table *table) {
 	uint64_t *last = (uint64_t *)table->rows - 1; /* stored in the header's last 8 bytes */
-	uint64_t now = now_ns >> TOKEN_SHIFT;
-	*last = now > *last ? now : *last + 1;
-	return *last;
+	if (*last == 0) {
+		const uint64_t unix_ns = pm_unix_ns();
+		*last = (unix_ns > TOKEN_EPOCH_NS ? unix_ns - TOKEN_EPOCH_NS : pm_monotonic_ns()) >> TOKEN_SHIFT;
+	}
+	return ++*last;
 }
 
 static void fill(const plasmid_store *store, pm_claim_record *claim, const pm_claim_request *request, uint64_t ticket,
@@ -165,10 +168,10 @@ int32_t pm_claim_take(plasmid_store *store, const pm_claim_table *table, const p
 			pm_store(&own->session, 0);
 		PM_FAILPOINT("claim:joins");
 		found.mine->permits += request->permits;
-		claimed->token = next_ticket(table, now_ns);
+		claimed->token = next_ticket(table);
 		claimed->row = (uint32_t)(found.mine - table->rows) + 1;
 	} else if (own == NULL || owns) {
-		uint64_t ticket = next_ticket(table, now_ns);
+		uint64_t ticket = next_ticket(table);
 		pm_claim_record *at = own != NULL ? own : &table->rows[found.free];
 		fill(store, at, request, ticket, now_ms);
 		pm_store(&at->owns, owns);

@@ -380,6 +380,21 @@ static __attribute__((noinline)) int32_t use_slowly(call *it, uint32_t row, bool
 	return it->shard.memory != NULL ? use_in_shard(it, may_grow) : use_in_group(it, may_grow && spilled == 0);
 }
 
+/* Returns true if the keys of the group may have started from the counts of evicted keys. Those counts expire from the
+ * floor no earlier than from the keys that inherited them. */
+static __attribute__((noinline)) bool may_have_inherited(call *it) {
+	find_shard(it);
+	return pm_row_has_uses(it->shard.memory != NULL ? it->shard.memory->floor : it->group->rows[0], &it->at);
+}
+
+/* Passes on the result of a request, and flags a rejection that may be due to other keys. */
+static inline int32_t flag_if_unsure(call *it, int32_t r) {
+	const pm_use_request *request = it->request;
+	if (r == 0 && request->action != PLASMID_LIMIT_RESET && (request->overflow == 0 || header_of(it)->crowded != 0))
+		it->limited->crowded |= may_have_inherited(it);
+	return r;
+}
+
 int32_t pm_limit_use(pm_client *client, const pm_use_request *request, plasmid_limited *limited, bool *locked) {
 	call it;
 	it.client = client;
@@ -394,7 +409,7 @@ int32_t pm_limit_use(pm_client *client, const pm_use_request *request, plasmid_l
 		const uint32_t row = find_row(&it);
 		limited->crowded = 0;
 		if (row != 0 && request->action != PLASMID_LIMIT_RESET)
-			return apply(&it, it.group->rows[row]);
+			return flag_if_unsure(&it, apply(&it, it.group->rows[row]));
 		r = use_slowly(&it, row, may_grow);
 		if (r != NEEDS_ROOM)
 			break;
@@ -406,5 +421,5 @@ int32_t pm_limit_use(pm_client *client, const pm_use_request *request, plasmid_l
 	limited->crowded &= request->action == PLASMID_LIMIT_TAKE;
 	if (limited->crowded && request->overflow != 0)
 		header_of(&it)->crowded++;
-	return r;
+	return flag_if_unsure(&it, r);
 }

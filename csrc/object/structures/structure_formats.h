@@ -101,7 +101,10 @@ PM_FROZEN_FIELD(pm_channel_delivery, snapshot, 88, 8);
 PM_FROZEN_FIELD(pm_channel_delivery, restored, 96, 4);
 PM_FROZEN_FIELD(pm_channel_delivery, restore_row, 100, 4);
 PM_FROZEN_FIELD(pm_channel_delivery, restoring, 104, 4);
-PM_FROZEN_FIELD(pm_channel_delivery, reserved, 108, 532);
+PM_FROZEN_FIELD(pm_channel_delivery, charged_objects, 108, 4);
+PM_FROZEN_FIELD(pm_channel_delivery, charged_bytes, 112, 8);
+PM_FROZEN_FIELD(pm_channel_delivery, charged_order, 120, 8);
+PM_FROZEN_FIELD(pm_channel_delivery, reserved, 128, 512);
 
 PM_FROZEN_SIZE(pm_channel_memory, 20224);
 PM_FROZEN_FIELD(pm_channel_memory, header, 0, 128);

@@ -31,6 +31,10 @@ void pm_bytelock_drop_all(int fd, uint64_t byte, uint32_t count) {
 	set(fd, F_UNLCK, byte, count);
 }
 
+int pm_bytelock_share_all(int fd, uint64_t byte, uint32_t count) {
+	return set(fd, F_RDLCK, byte, count);
+}
+
 int pm_bytelock_held(int fd, uint64_t byte, uint32_t count) {
 	struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = (off_t)byte, .l_len = count, .l_pid = 0};
 	if (fcntl(fd, F_OFD_GETLK, &lock) != 0)

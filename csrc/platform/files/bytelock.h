@@ -19,6 +19,9 @@ int pm_bytelock_share(int fd, uint64_t byte);
 int pm_bytelock_take_all(int fd, uint64_t byte, uint32_t count);
 void pm_bytelock_drop_all(int fd, uint64_t byte, uint32_t count);
 
+/* Acquires a shared lock on `count` consecutive bytes, which pm_bytelock_drop_all releases. */
+int pm_bytelock_share_all(int fd, uint64_t byte, uint32_t count);
+
 /* Returns 1 if another description holds a lock on any of the `count` bytes, 0 if not, or -1 with errno. */
 int pm_bytelock_held(int fd, uint64_t byte, uint32_t count);
 

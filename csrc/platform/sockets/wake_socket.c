@@ -59,15 +59,25 @@ int pm_wake_sender_open(void) {
 	return pm_file_above_standard(socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
 }
 
-bool pm_wake_socket_send(int wake_sender, uint64_t name, uint64_t key) {
+static bool send_key(int fd, uint64_t name, uint64_t key) {
 	struct sockaddr_un address;
 	socklen_t length = address_of(name, &address);
 	uint8_t bytes[8];
 	write_key(key, bytes);
-	/* A full queue counts as success: the reader already has a wake-up pending. */
-	return sendto(wake_sender, bytes, sizeof bytes, MSG_NOSIGNAL | MSG_DONTWAIT, (struct sockaddr *)&address, length) >=
-	           0 ||
-	       errno == EAGAIN;
+	return sendto(fd, bytes, sizeof bytes, MSG_NOSIGNAL | MSG_DONTWAIT, (struct sockaddr *)&address, length) >= 0;
+}
+
+bool pm_wake_socket_send(int wake_sender, uint64_t name, uint64_t key) {
+	if (send_key(wake_sender, name, key))
+		return true;
+	/* Either the reader's queue is full, or the sender's buffer is, with datagrams that other readers have left unread. A new
+	 * socket's buffer is empty, so its EAGAIN means that the reader has a wake-up pending. */
+	const int fresh = errno == EAGAIN ? pm_wake_sender_open() : -1;
+	if (fresh < 0)
+		return false;
+	const bool is_pending = send_key(fresh, name, key) || errno == EAGAIN;
+	close(fresh);
+	return is_pending;
 }
 
 bool pm_wake_socket_drain(int fd) {

@@ -14,7 +14,8 @@ int pm_wake_socket_open(uint64_t name, uint64_t key);
 /* Opens a socket that can send to all wake sockets. Returns its descriptor, or -1 with errno. */
 int pm_wake_sender_open(void);
 
-/* Wakes the socket's reader. Returns false if the socket is closed or in another network namespace. */
+/* Wakes the socket's reader. Returns false if the socket is closed or in another network namespace, or for lack of
+ * memory or descriptors. */
 bool pm_wake_socket_send(int wake_sender, uint64_t name, uint64_t key);
 
 /* Discards the datagrams that have arrived. Returns false if the descriptor is no longer such a socket. */

@@ -44,6 +44,10 @@ static inline uint64_t pm_uptime_ns(void) {
 	return pm_namespace_clock_ns(CLOCK_BOOTTIME) - (uint64_t)pm_time_namespace.boot_ns;
 }
 
+static inline uint64_t pm_unix_ns(void) {
+	return pm_namespace_clock_ns(CLOCK_REALTIME);
+}
+
 static inline uint64_t pm_unix_ms(void) {
 	struct timespec t;
 	clock_gettime(CLOCK_REALTIME_COARSE, &t);

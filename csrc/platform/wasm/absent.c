@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "platform/files/file.h"
 #include "platform/threads/barrier.h"
 #include "platform/memory/copy.h"
 #include "platform/sockets/datagram.h"
@@ -167,6 +168,11 @@ int pm_socket_send(int socket, const void *bytes, uint64_t count) {
 
 int pm_socket_send_more(int socket, const void *bytes, uint64_t count, bool more, uint32_t idle_ms) {
 	(void)socket, (void)bytes, (void)count, (void)more, (void)idle_ms;
+	return unsupported();
+}
+
+int pm_file_in_memory(const char *name) {
+	(void)name;
 	return unsupported();
 }
 

@@ -20,6 +20,14 @@ static inline uint64_t pm_unix_ms(void) {
 	return (uint64_t)host_unix_ms();
 }
 
+/* The host's Unix time has only milliseconds, so it is read once, and continued with the monotonic clock. */
+static inline uint64_t pm_unix_ns(void) {
+	static uint64_t start_ns;
+	if (start_ns == 0)
+		start_ns = pm_unix_ms() * 1000000u - pm_monotonic_ns();
+	return start_ns + pm_monotonic_ns();
+}
+
 static inline uint32_t pm_unix_seconds(void) {
 	return (uint32_t)(host_unix_ms() / 1000);
 }

@@ -400,6 +400,12 @@ int pm_bytelock_take_all(int fd, uint64_t byte, uint32_t count) {
 	return pm_bytelock_held(fd, byte, count) == 0 ? 0 : fail(EAGAIN);
 }
 
+/* This need not record the locks either, because only one release can open an in-process store. */
+int pm_bytelock_share_all(int fd, uint64_t byte, uint32_t count) {
+	(void)fd, (void)byte, (void)count;
+	return 0;
+}
+
 void pm_bytelock_drop_all(int fd, uint64_t byte, uint32_t count) {
 	(void)fd, (void)byte, (void)count;
 }

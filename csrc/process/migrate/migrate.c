@@ -12,17 +12,14 @@
 #include "process/migrate/tables.h"
 #include "segment/layout/table_offsets.h"
 #include "platform/files/bytelock.h"
-#include "platform/time/clock.h"
 #include "platform/files/file.h"
 #include "platform/memory/page.h"
 #include "process/segment_plan.h"
+#include "process/sharing.h"
 
 /* The steps of a conversion, which are stored in the low bits of the header's `page` field. */
 #define CONVERTING 1u
 #define MOVING 2u
-
-#define EXCLUDE_PAUSE_NS 1000000u
-#define EXCLUDE_NS 1000000000ull /* maximum wait for other processes to close the file before converting it */
 
 _Static_assert(offsetof(pm_plan, heap_at) == offsetof(pm6_plan, heap_at) && PM_MOVE_BYTES == 65536u,
                "`move` also completes a conversion to layout 6");
@@ -37,47 +34,34 @@ bool pm_migrate_supports(const pm_plan *plan) {
 	                                   (plan->version == PM_LAYOUT_VERSION && is_interrupted));
 }
 
-/* ---- excluding other processes ------------------------------------------------------------------ */
+/* ---- refusing ----------------------------------------------------------------------------------- */
 
-/* Returns the pid of any client that has the store open (UINT32_MAX if its pid is unknown), or 0 if there is none. */
+/* Returns the pid of any client that has the store open, or 0 if there is none or its pid is unknown. */
 static uint32_t holder_of(int fd, const pm_released *old) {
 	for (uint32_t i = 0; i < old->super.plan.max_clients; i++) {
 		pm6_client client;
-		if (pm_bytelock_held(fd, PM5_LOCK_BYTES_AT + i, 1) != 0)
-			return pm_released_client(fd, old, i, &client) == 0 && client.pid != 0 ? client.pid : UINT32_MAX;
+		if (pm_bytelock_held(fd, PM5_LOCK_BYTES_AT + i, 1) == 1 && pm_released_client(fd, old, i, &client) == 0)
+			return client.pid;
 	}
 	return 0;
 }
 
-static int32_t in_use(const char *path, const pm_released *old, uint32_t pid) {
-	char who[32] = "a process";
-	if (pid != UINT32_MAX && pid != 0)
-		snprintf(who, sizeof who, "process %u", pid);
-	return pm_fail(
-			PLASMID_E_VERSION,
-			"%s has layout %u and is open in %s, which runs an older version. Stop or upgrade the processes of that "
-			"version: the next open then converts the store to layout %u, with all its objects",
-			path, old->super.plan.version, who, PM_LAYOUT_VERSION);
+/* `old` is NULL if the store cannot be read, as in the middle of a conversion. */
+static int32_t refuse(int fd, const char *path, const pm_released *old, bool is_open) {
+	pm_other_release other = {.name = "0.2 or earlier", .is_open = is_open};
+	if (old != NULL) {
+		snprintf(other.name, sizeof other.name, "%s", old->super.plan.version == PM5_VERSION ? "0.1" : "0.2");
+		other.process.pid = holder_of(fd, old);
+	}
+	return pm_sharing_refuse(path, &other);
 }
 
-/* Keeps processes of the older version out of the store by locking all client slots. Also acquires exclusive use of the
- * file, which fails if a process has opened the file but not yet locked a slot; that process would go on to use the old
- * tables. If the file system does not support that, only the slot locks are used. */
-static int32_t exclude_others(int fd, const pm_released *old, const char *path, uint64_t timeout_ns) {
-	uint64_t deadline = pm_monotonic_ns() + (timeout_ns < EXCLUDE_NS ? timeout_ns : EXCLUDE_NS);
-	for (;;) {
-		uint32_t pid = holder_of(fd, old);
-		if (pid != 0)
-			return in_use(path, old, pid);
-		if (pm_bytelock_take_all(fd, PM5_LOCK_BYTES_AT, PM5_MAX_CLIENTS) == 0) {
-			if (pm_file_begin_exclusive(fd) == 0 || errno != EAGAIN)
-				return 0;
-			pm_bytelock_drop_all(fd, PM5_LOCK_BYTES_AT, PM5_MAX_CLIENTS);
-		}
-		if (pm_monotonic_ns() > deadline)
-			return in_use(path, old, holder_of(fd, old));
-		pm_sleep_ns(EXCLUDE_PAUSE_NS);
-	}
+int32_t pm_migrate_refuse(int fd, const char *path) {
+	pm_released *old = malloc(sizeof *old);
+	const bool is_read = old != NULL && pm_released_read(fd, path, old) == 0;
+	const int32_t r = refuse(fd, path, is_read ? old : NULL, pm_bytelock_held(fd, PM_GATE_AT, PM_ALL_LOCK_BYTES) == 1);
+	free(old);
+	return r;
 }
 
 /* ---- the steps ---------------------------------------------------------------------------------- */
@@ -141,9 +125,6 @@ static int copy_superblock(int fd, const uint8_t *bytes, uint64_t from) {
 	free_old_tables(fd, plan);
 	int r = pm_file_write(fd, bytes + header_bytes, PM_MOVE_BYTES - header_bytes, header_bytes);
 	PM_FAILPOINT("migrate:moved");
-	/* Unlock the client slots first, because new clients may attach as soon as the step below is committed. The version
-	 * number already keeps clients of the older version out. */
-	pm_bytelock_drop_all(fd, PM5_LOCK_BYTES_AT, PM5_MAX_CLIENTS);
 	if (r == 0)
 		r = commit_step(fd, plan->version, plan->page);
 	/* Free the temporary copy of the superblock, except for the file's last page, which pm_lock reads. */
@@ -221,8 +202,8 @@ static int32_t migrate(int fd, const char *path, uint64_t timeout_ns, pm_release
 	int32_t r = pm_released_read(fd, path, old);
 	if (r == 0 && old->super.plan.page < pm_page_bytes())
 		r = pm_pages_too_large(old->super.plan.page);
-	if (r == 0)
-		r = exclude_others(fd, old, path, timeout_ns);
+	if (r == 0 && !pm_sharing_exclude(fd, timeout_ns))
+		r = refuse(fd, path, old, true);
 	/* Old clients could still write until they were excluded, so read the superblock again. */
 	if (r == 0)
 		r = pm_released_read(fd, path, old);
@@ -238,8 +219,7 @@ int32_t pm_migrate(int fd, const char *path, uint64_t timeout_ns) {
 	if (old == NULL)
 		return pm_fail(PLASMID_E_NO_MEMORY, "out of memory while converting a store");
 	int32_t r = migrate(fd, path, timeout_ns, old);
-	pm_bytelock_drop_all(fd, PM5_LOCK_BYTES_AT, PM5_MAX_CLIENTS);
-	pm_file_end_exclusive(fd);
+	pm_sharing_admit(fd);
 	free(old);
 	return r;
 }

@@ -18,8 +18,8 @@
  *   {N, page | MOVING}       The new tables are complete. The file's last 64 KiB are copied over its first (idempotent).
  *   {N, page}                The new store.
  *
- * Release 0.2 converts layout 5 in the same steps, but marks them with a page size of 0. So it never takes up a
- * conversion by this version, while this version completes one that it began.
+ * A conversion of layout 5 that release 0.2 left unfinished has the same steps, marked with a page size of 0. It is
+ * completed too. The marks must differ, or 0.2 would resume a conversion to a layout that it does not know.
  *
  * All writes use system calls rather than a mapping, so a crash can only fall between two of them. */
 #ifndef PM_PROCESS_MIGRATE_MIGRATE_H
@@ -37,6 +37,9 @@ bool pm_migrate_supports(const pm_plan *plan);
  * lock and must reopen the file afterwards. Returns 0 on success or if there is nothing left to do, and VERSION if a
  * client of the older build has it open. BAD_SEGMENT, NO_SPACE, NO_MEMORY and SYSTEM leave the old store unchanged. */
 int32_t pm_migrate(int fd, const char *path, uint64_t timeout_ns);
+
+/* Returns the VERSION error for such a store if the caller must not convert it. Changes nothing. */
+int32_t pm_migrate_refuse(int fd, const char *path);
 
 /* Marks a store with an older layout as destroyed, so that its clients notice. Returns true if the store has spill
  * directories, and then fills `plan` and `spill` so that the caller can locate them. */

@@ -81,8 +81,6 @@ enum pm_contention {
 	PM_CONTENDED_BEFORE /* no contention and no use of the lane since the notifier thread last checked */
 };
 
-#define PM_WRITE_FAULTS 16u
-
 enum pm_wakeup_group {
 	PM_WAKE_SUBSCRIBERS = 1,
 	PM_WAKE_SERVER = 2,
@@ -97,15 +95,6 @@ typedef struct pm_pending_wakeups {
 	uint32_t columns; /* the columns of the hashes in `buckets` */
 } pm_pending_wakeups;
 _Static_assert(PM_WAIT_BUCKETS <= 64, "a bit each");
-
-/* An object that this process wrote to through a view; see segment/views/write_fault.h. */
-typedef struct pm_write_fault {
-	uint32_t number; /* sequence number, from 1; written last, to publish the record */
-	uint32_t more;   /* if not 0, the number of further objects that got no record; other fields are then unset */
-	uint32_t id[4];
-	uint32_t name_bytes;
-	uint8_t name[PLASMID_NAME_BYTES];
-} pm_write_fault;
 
 #define PM_HELD_BLOCKS 4096u
 
@@ -182,14 +171,9 @@ typedef struct pm_client_views {
 	uint32_t cow_count;     /* number of times that an object became copy-on-write */
 	uint32_t covers;        /* number of private copies mapped over the heap; guarded by the store's lock */
 	uint64_t private_bytes; /* total size of all private copies; guarded by the store's lock */
+	uint64_t idle_check_ms; /* when to expire idle mappings, on the monotonic clock; 0: there are none */
+	uint32_t trap;          /* if set, a write to a read-only view kills the process */
 } pm_client_views;
-
-/* Records of illegal writes to read-only views, to be reported as warnings; see segment/views/write_fault.h. */
-typedef struct pm_client_write_faults {
-	uint32_t trap; /* if set, a write to a read-only view kills the process */
-	uint32_t noted, reported, unrecorded;
-	pm_write_fault records[PM_WRITE_FAULTS];
-} pm_client_write_faults;
 
 /* State for surviving a truncation of the file; see recovery/truncation.h. */
 typedef struct pm_client_truncation {
@@ -204,7 +188,6 @@ typedef struct pm_client_truncation {
 /* See object/space/stray_pages.h. Under the store's lock. */
 typedef struct pm_client_strays {
 	uint64_t remainder; /* bytes that the last pass could not return, such as the file system's own overhead */
-	uint64_t next_ms;   /* monotonic time of the next pass, while a client of 0.3 is attached */
 } pm_client_strays;
 
 /* The token table; see object/holders/token.h. The store's lock guards all fields except `released`. */
@@ -343,7 +326,6 @@ typedef struct pm_client {
 
 	pm_client_held held;
 	pm_client_views views;
-	pm_client_write_faults write_faults;
 	pm_client_truncation truncation;
 	pm_client_tokens tokens;
 	uint64_t random[4]; /* state of the id generator */
@@ -428,7 +410,7 @@ typedef struct pm_watches {
 	uint32_t current;        /* the waiter that is being polled, or 0 */
 	uint32_t due;            /* the first waiter that plasmid_waiters_next has yet to return */
 	uint32_t reaped;         /* superblock.reaped at the last check */
-	uint32_t session_key;    /* the hash under which earlier releases wake this thread for a structure */
+	uint32_t session_key;    /* the hash under which a structure wakes this thread if it cannot name a topic */
 	uint32_t crowded_groups; /* the bits that this store has set in the client's record */
 	uint64_t event_head;     /* if the head of the events has this value, all their watches are unchanged or due */
 	uint32_t next_list;      /* where the next periodic check starts */
@@ -443,6 +425,7 @@ struct plasmid_store {
 	bool late;         /* closed, but its tokens are not ended yet because the lock was busy */
 	bool kept;         /* if set, closing the store does not recycle its `exchange` buffer */
 	bool confirms;     /* PLASMID_OPEN_CONFIRM_VIEWS */
+	bool separates;    /* PLASMID_OPEN_SEPARATE_READS */
 	bool being_closed; /* a thread is about to close it; pm_registry_mutex guards this and the next four fields */
 	bool dropped;      /* the application no longer references it; see process/closed_stores.h */
 	bool finished;     /* closed and fully cleaned up */
@@ -454,6 +437,7 @@ struct plasmid_store {
 	 * name lookups began; see segment/wait/awaited_names.h. */
 	uint32_t waits, seen, lookup_generation;
 	uint32_t wake_sent;      /* a wake-up is pending */
+	bool wake_failed;        /* its datagram must be sent again; guarded by the registry's mutex */
 	pm_woken woken;          /* its share of the wake-ups in the client's record, if the process has several stores */
 	uint32_t inline_handles; /* how many handles its lock-free puts have added; see pm_inline_handles_added */
 	pm_watches watches;

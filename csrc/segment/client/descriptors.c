@@ -80,8 +80,10 @@ int32_t pm_lock_file_keep(pm_client *client) {
 }
 
 void pm_lock_file_drop(pm_client *client) {
-	if (pm_file_is(client->file.lock_fd, pm_client_file_id(client)))
+	if (pm_file_is(client->file.lock_fd, pm_client_file_id(client))) {
 		pm_bytelock_drop(client->file.lock_fd, PM_LOCK_BYTES_AT + client->slot);
+		pm_bytelock_drop_all(client->file.lock_fd, PM_GATE_AT, PM_MAX_CLIENTS);
+	}
 	if (client->file.lock_page != NULL)
 		pm_bytelock_release(client->file.lock_page);
 	client->file.lock_page = NULL;

@@ -16,7 +16,8 @@ typedef struct fact {
 
 #define T pm_plan
 static const fact of_plan[] = {
-	ALL, F(magic), F(version), F(page), F(fingerprint), F(capacity), F(max_objects), F(max_clients), F(holder_words),
+	ALL, F(magic), F(version), ADDED(layout) ADDED(sharing)
+	F(page), F(fingerprint), F(capacity), F(max_objects), F(max_clients), F(holder_words),
 	F(flags), F(clients_at), F(waits_at), F(names_at), F(entries_at), F(holder_bits_at), F(nodes_at), F(events_at),
 	F(heap_at), F(file_bytes), F(spill_at), F(locations_at), F(files_at), F(spill_directories), F(spill_sum), F(generation),
 	F(tables_at), F(promises_at), F(promise_heads_at), F(capacity_limit), F(first_objects), F(granule_shift),
@@ -26,7 +27,8 @@ static const fact of_plan[] = {
 
 #define T pm_superblock
 static const fact of_superblock[] = {
-	ALL, F(plan), F(lock), F(waking), F(lanes), ADDED(batch_sealing) ADDED(batch_paused) ADDED(batches) ADDED(progress)
+	ALL, F(plan), ADDED(release)
+	F(lock), F(waking), F(lanes), ADDED(batch_sealing) ADDED(batch_paused) ADDED(batches) ADDED(progress)
 	ADDED(checked_by) ADDED(clean_sum) ADDED(clean_ns)
 	F(destroyed), F(subscribers), F(damaged), F(recovered), F(reaped), F(quarantined),
 	F(pin_records), F(timed_pins), F(pins_due_ms), F(awaited_groups_any), F(sums), F(capacity), ADDED(settings)
@@ -37,7 +39,7 @@ static const fact of_superblock[] = {
 	F(free_slot), F(objects), F(names), F(newest), F(oldest), F(evictable), F(hand), F(behind_hand), F(clock), F(order), F(sealed_total), F(evicted_total),
 	F(entries_used), F(expiring), F(expiry_cursor), F(expiry_next), F(drop_head), F(drop_tail), F(hand_returned), F(event_head), F(event_tail), F(event_next),
 	F(freed_total), F(heap), F(promises), F(node), F(servers), F(promise_changes), F(promised),
-	F(promise_lists), ADDED(has_remote_frees) ADDED(free_confirmer)
+	F(promise_lists), ADDED(has_remote_frees)
 	F(lane_tombstones), F(tombstones), F(queue), F(lock_queue), ADDED(last_scan) F(chunks), F(collectable_changes), F(peer_renewal), F(changed)
 };
 #undef T
@@ -85,7 +87,7 @@ static const fact of_client_record[] = {
 	F(waiting), F(pad), ADDED(held_sections) ADDED(held_check) ADDED(woken_keys) ADDED(crowded_groups)
 	F(wake), F(blocked), F(notifier_seq), F(loop_waiting), F(collect), F(preallocated), F(wake_socket), F(wake_key), F(wake_seq), F(notifying),
 	F(started), F(pid_namespace), F(awaited_ms), F(awaited_groups), F(awaited_since), F(serves), F(woken_groups),
-	F(mapped), F(tail), ADDED(gc_us) ADDED(gc_count) ADDED(gc_epoch) ADDED(reserving) ADDED(polled_socket)
+	F(mapped), F(tail), ADDED(gc_us) ADDED(gc_count) ADDED(release) ADDED(reserving) ADDED(polled_socket)
 };
 #undef T
 

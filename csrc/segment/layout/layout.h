@@ -51,11 +51,12 @@
 
 #define PM_MAGIC 0x31644d534c50ull /* "PLSMd1" */
 #define PM_LAYOUT_VERSION 7u
-/* Replaces plan.version once the store has adopted spilling, to keep out 0.3, which would not find the tables for it.
- * The seal is not updated. */
+/* The *sharing number*: processes can share a store only if theirs are equal; see process/sharing.h. Increment it, and
+ * the one in src/tasks/protocol.json, if a release changes what they expect of each other. */
+#define PM_SHARING 1u
+/* These replace plan.layout once the store has tables for spilling that its plan lacks: the first after it has adopted
+ * spilling or has overflowed, and the second after it has done both. */
 #define PM_VERSION_LATE_SPILL (PM_LAYOUT_VERSION | 0x100u)
-/* Replaces it once a store that has overflowed adopts spilling, to keep out 0.6, which would look for the overflow files
- * in the spill directories. */
 #define PM_VERSION_SPILL_AFTER_OVERFLOW (PM_LAYOUT_VERSION | 0x200u)
 /* Increment this when a field changes meaning but keeps its offset, because the layout fingerprint cannot detect
  * that. */
@@ -86,8 +87,11 @@
 #define PM_OVERFLOW_DIRECTORY PM_SPILL_DIRECTORIES /* its index among the spill directories */
 #define PM_SPILL_PATH 256u                         /* bytes of a directory's path, including the terminator */
 #define PM_SPILL_FILES 4096u                       /* maximum number of spill files at a time */
-/* file offset of the bytes that clients lock to show they are alive; the same in every layout */
-#define PM_LOCK_BYTES_AT (1ull << 40)
+/* File offsets of two ranges of PM_MAX_CLIENTS bytes. Every client of every release locks some of the first, the gate
+ * (process/sharing.h). In the second, client `i` locks byte `i` to show that it is alive. */
+#define PM_GATE_AT (1ull << 40)
+#define PM_LOCK_BYTES_AT (PM_GATE_AT + PM_MAX_CLIENTS)
+#define PM_ALL_LOCK_BYTES (2 * PM_MAX_CLIENTS)
 /* the hash buckets, plus one row for event subscribers and one for the server */
 #define PM_WAIT_ROWS (PM_WAIT_BUCKETS + 2u)
 #define PM_PROMISE_HEADS (1u << 18) /* maximum number of hash buckets in the index of promised objects */
@@ -148,8 +152,8 @@ typedef struct pm_client_record {
 		struct {
 			uint64_t gc_us[2];
 			uint32_t gc_count[2];
-			uint32_t gc_epoch;  /* they count only if this equals `epoch`, because a client of 0.3 does not reset them */
-			uint32_t reserving; /* likewise: threads that are reserving pages; see object/space/stray_pages.h */
+			uint32_t release;   /* the client's PLASMID_VERSION, for the errors of other releases */
+			uint32_t reserving; /* threads that are reserving pages; see object/space/stray_pages.h */
 			/* While this equals `wake_socket`, its thread polls `wake`, and needs no datagram. Socket names are random, so
 			 * what an earlier client has left here never matches. */
 			uint64_t polled_socket;
@@ -412,7 +416,14 @@ typedef struct pm_spill {
  * file has no effect. */
 typedef struct pm_plan {
 	uint64_t magic;
-	uint32_t version;     /* magic and version have the same offset in every layout */
+	/* `magic` and `version` have the same offset in every layout. The seal takes the version to be PM_LAYOUT_VERSION. */
+	union {
+		uint32_t version;
+		struct {
+			uint16_t layout;
+			uint16_t sharing; /* see PM_SHARING */
+		};
+	};
 	uint32_t page;        /* page size in bytes, at least the system's; large objects occupy whole pages */
 	uint64_t fingerprint; /* hash of all struct sizes and offsets; an incompatible build rejects the file */
 	uint64_t capacity;    /* the least bytes that the heap can have; see segment/settings/capacity.h */
@@ -482,7 +493,8 @@ typedef struct pm_chunk_map {
 /* ---- the superblock ------------------------------------------------------------------------------
  * entries_used <= entries_reserved <= pm_max_slots() <= max_objects; heap.limit == committed granules */
 typedef struct pm_superblock {
-	pm_plan plan; /* immutable after creation */
+	pm_plan plan;     /* immutable after creation, except for its version */
+	uint32_t release; /* PLASMID_VERSION of the last client that attached; 0 before 0.9 */
 
 	/* The lock (segment/lock/lock.c). These words have a cache line to themselves, because every writer changes
 	 * `lock`. */
@@ -572,7 +584,6 @@ typedef struct pm_superblock {
 	uint32_t promised;        /* number of promised objects; a rebuild recomputes this and promise_lists */
 	pm_promise_ends promise_lists[PM_PROMISE_LISTS];
 	uint32_t has_remote_frees; /* hint; see object/lifecycle/remote_frees.h */
-	uint64_t free_confirmer;   /* the last server that confirms them: (its record + 1) << 32 | its epoch */
 
 	uint8_t lane_tombstones[PM_LANES] __attribute__((aligned(64))); /* PM_LANE_TOMBSTONES or 0 */
 	uint32_t tombstones[PM_TOMBSTONES][4];
@@ -695,8 +706,8 @@ static inline uint32_t pm_packed_extent_granules(uint64_t span) {
 	return (uint32_t)(span >> 32);
 }
 
-static inline bool pm_version_has_late_spill(uint32_t version) {
-	return version == PM_VERSION_LATE_SPILL || version == PM_VERSION_SPILL_AFTER_OVERFLOW;
+static inline bool pm_version_has_late_spill(uint32_t layout) {
+	return layout == PM_VERSION_LATE_SPILL || layout == PM_VERSION_SPILL_AFTER_OVERFLOW;
 }
 
 /* Returns true if an object in this state is readable, from memory or disk. */

@@ -63,7 +63,8 @@ uint8_t *pm_object_write(const plasmid_item *item, const pm_destination *destina
 		end = at + spans[i].bytes;
 		table[i] = (pm_buffer){.offset = at, .bytes = spans[i].bytes};
 		if (spans[i].address != 0) {
-			pm_bulk_write(destination, at, (const uint8_t *)(uintptr_t)spans[i].address, spans[i].bytes);
+			for (const plasmid_span *piece = pm_first_piece(item, i); at < end; at += piece++->bytes)
+				pm_bulk_write(destination, at, (const uint8_t *)(uintptr_t)piece->address, piece->bytes);
 			continue;
 		}
 		if (unwritten == NULL && spans[i].bytes > 0)

@@ -44,4 +44,11 @@ void pm_object_write_table(const plasmid_item *item, uint8_t *to);
  * NULL. */
 uint8_t *pm_object_write(const plasmid_item *item, const pm_destination *destination, bool zero);
 
+/* Returns the first piece of one of the item's buffers. Without PLASMID_ITEM_GATHER, that is the whole buffer. */
+static inline const plasmid_span *pm_first_piece(const plasmid_item *item, uint32_t buffer) {
+	const plasmid_span *span = (const plasmid_span *)(uintptr_t)item->buffers + buffer;
+	bool is_list = (item->flags & PLASMID_ITEM_GATHER) != 0 && span->address != 0;
+	return is_list ? (const plasmid_span *)(uintptr_t)span->address : span;
+}
+
 #endif

@@ -9,10 +9,6 @@
 #define PM_OVERFLOW_SETTINGS_AT 2304u /* offset in the page of pm_spill */
 #define PM_OVERFLOW_ROOTS 4u          /* see pm_client.overflow_roots */
 
-/* The low bits of the `wake_key` of a client that notices a new directory. In an earlier release, they are random. */
-#define PM_KEY_FOLLOWS_OVERFLOW 0x38564full
-#define PM_KEY_MARK_MASK 0xffffffull
-
 /* A second record follows, which holds the next directory while the first is being replaced. */
 typedef struct pm_overflow_settings {
 	char directory[PM_SPILL_PATH];

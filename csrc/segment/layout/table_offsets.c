@@ -6,9 +6,11 @@
 #include "segment/layout/fingerprint.h"
 
 uint64_t pm_plan_checksum(const pm_plan *plan) {
+	pm_plan sealed = *plan;
+	sealed.version = PM_LAYOUT_VERSION;
 	uint64_t hash = 2, word;
 	for (size_t at = 0; at < offsetof(pm_plan, seal); at += sizeof word) {
-		memcpy(&word, (const char *)plan + at, sizeof word);
+		memcpy(&word, (const char *)&sealed + at, sizeof word);
 		hash = pm_hash_add(hash, word);
 	}
 	return hash;

@@ -39,8 +39,8 @@ void pm_table_holes_note(pm_client *client);
  * was being opened; the caller must then reopen it. */
 int32_t pm_capacity_update(pm_client *client);
 
-/* Returns how many slots may be in use. That can exceed pm_max_objects, which a client of 0.3 does not know, and which
- * may have been lowered. */
+/* Returns how many slots may be in use. That can exceed pm_max_objects, which may have been lowered, and which
+ * a store of release 0.3 may have outgrown. */
 uint32_t pm_max_slots(const pm_client *client);
 
 /* Returns the length that the file must have. */

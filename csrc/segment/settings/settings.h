@@ -17,7 +17,7 @@
 #define PM_SETTINGS_RESIZED 4u     /* the store was given the chosen capacity after its creation */
 #define PM_SETTINGS_GROWN 4096u    /* the current capacity is from plasmid_grow_default, so it is still a default */
 #define PM_SETTINGS_OVERFLOW 1024u /* the store has an overflow directory */
-/* It does not spill. Its spill settings only make 0.6 find the overflow files, and have a limit that allows no others. */
+/* It does not spill. Its spill settings only name the overflow directory, and have a limit that allows no files. */
 #define PM_SETTINGS_OVERFLOW_ONLY 2048u
 #define PM_LIFETIME_FLAGS ((uint32_t)PLASMID_OPEN_LAST_CLOSE | PLASMID_OPEN_EXPLICIT)
 #define PM_EVICTION_FLAGS ((uint32_t)PLASMID_OPEN_LRU | PLASMID_OPEN_SIEVE)

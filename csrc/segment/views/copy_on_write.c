@@ -1,7 +1,6 @@
 #include "segment/views/copy_on_write.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "segment/client/descriptors.h"
 #include "platform/cpu/atomic.h"
@@ -16,12 +15,6 @@ bool pm_mapping_owns_pages(const pm_client *client, uint32_t slot) {
 	return at.bytes > 0 && at.at % client->plan.page == 0 && at.bytes % client->plan.page == 0;
 }
 
-void pm_cow_set(uint32_t *word, uint32_t cow_state) {
-	uint32_t was = pm_load_relaxed(word);
-	while (!pm_cas(word, &was, (was & ~PM_COW_BITS) | cow_state))
-		;
-}
-
 void pm_cow_wait(void) {
 	pm_sleep_ns(PENDING_PAUSE_NS);
 }
@@ -29,9 +22,9 @@ void pm_cow_wait(void) {
 static bool lock_if_shared(uint32_t *word) {
 	for (;;) {
 		uint32_t seen = pm_load(word);
-		if ((seen & PM_COW_BITS) == PM_COW_PRIVATE)
+		if (seen == PM_COW_PRIVATE)
 			return false;
-		if ((seen & PM_COW_BITS) == PM_COW_SHARED && pm_cas(word, &seen, (seen & ~PM_COW_BITS) | PM_COW_PENDING))
+		if (seen == PM_COW_SHARED && pm_cas(word, &seen, PM_COW_PENDING))
 			return true;
 		pm_cow_wait();
 	}
@@ -42,7 +35,7 @@ static int map_range_private(uint32_t *word, const pm_mapping *seen, uintptr_t a
 		return 0;
 	if (pm_load(&pm_mapping_table[seen->index].kind) !=
 	    seen->kind) { /* the mapping was moved to private memory while this thread waited */
-		pm_cow_set(word, PM_COW_SHARED);
+		pm_store(word, PM_COW_SHARED);
 		return 0;
 	}
 	/* Increment `cow_count` before remapping. Once the pages are remapped, another thread can write to them without
@@ -51,21 +44,8 @@ static int map_range_private(uint32_t *word, const pm_mapping *seen, uintptr_t a
 	uint64_t at = seen->at + (address - seen->address);
 	int file = pm_store_fd(seen->client);
 	int error = pm_memory_map_at((void *)address, file, at, bytes, PM_ACCESS_WRITE, PM_PRIVATE) != 0 ? errno : 0;
-	pm_cow_set(word, error == 0 ? PM_COW_PRIVATE : PM_COW_SHARED);
+	pm_store(word, error == 0 ? PM_COW_PRIVATE : PM_COW_SHARED);
 	return error;
-}
-
-void *pm_private_copy(const void *from, uint64_t bytes) {
-	void *copy = pm_memory_alloc(bytes, true);
-	return copy == NULL ? NULL : memcpy(copy, from, bytes);
-}
-
-/* A PRIVATE mapping has the only copy of its object, and a collection needs the sealed bytes even after a write. */
-static bool save_sealed_bytes(const pm_mapping *seen) {
-	uint8_t **sealed = &pm_mapping_table[seen->index].sealed;
-	if (pm_load(sealed) == NULL)
-		pm_store(sealed, pm_private_copy((const void *)seen->address, seen->bytes));
-	return pm_load(sealed) != NULL;
 }
 
 /* Handles a write fault in a mapping whose pages are already private, by making them writable. */
@@ -74,9 +54,8 @@ static int map_private(const pm_mapping *seen) {
 	if (!lock_if_shared(word))
 		return 0;
 	pm_add(&seen->client->views.cow_count, 1);
-	bool ready = seen->kind != PM_MAPPING_PRIVATE || save_sealed_bytes(seen);
-	int error = ready && pm_memory_protect((void *)seen->address, seen->bytes, PM_ACCESS_WRITE) == 0 ? 0 : errno;
-	pm_cow_set(word, error == 0 ? PM_COW_PRIVATE : PM_COW_SHARED);
+	int error = pm_memory_protect((void *)seen->address, seen->bytes, PM_ACCESS_WRITE) == 0 ? 0 : errno;
+	pm_store(word, error == 0 ? PM_COW_PRIVATE : PM_COW_SHARED);
 	return error;
 }
 
@@ -95,13 +74,13 @@ bool pm_mapping_zero_page(const pm_mapping *seen, uintptr_t address) {
 	uintptr_t page = address & ~(uintptr_t)(pm_page_bytes() - 1);
 	if (pm_memory_zero_at((void *)page, pm_page_bytes(), PM_ACCESS_WRITE) != 0)
 		return false;
-	pm_cow_set(&pm_mapping_table[seen->index].cow_state, PM_COW_PRIVATE);
+	pm_store(&pm_mapping_table[seen->index].cow_state, PM_COW_PRIVATE);
 	if (pm_state_of(pm_entry_at(client, seen->slot)) == PLASMID_CREATED)
-		pm_cow_set(&client->views.cow_states[seen->slot], PM_COW_PRIVATE);
+		pm_store(&client->views.cow_states[seen->slot], PM_COW_PRIVATE);
 	pm_add(&client->views.cow_count, 1);
 	return true;
 }
 
 bool pm_mapping_was_zeroed(const pm_client *client, uint32_t slot) {
-	return (pm_load(&client->views.cow_states[slot]) & PM_COW_BITS) == PM_COW_PRIVATE;
+	return pm_load(&client->views.cow_states[slot]) == PM_COW_PRIVATE;
 }

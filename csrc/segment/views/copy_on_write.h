@@ -28,9 +28,6 @@ bool pm_mapping_owns_pages(const pm_client *client, uint32_t slot);
  * an errno. Called from the signal handler, which then retries the faulting instruction. */
 int pm_mapping_copy_on_write(const pm_mapping *seen, uint32_t slot);
 
-/* Sets the copy-on-write state (enum pm_cow_state) in the low bits of *word. */
-void pm_cow_set(uint32_t *word, uint32_t cow_state);
-
 /* Waits briefly while another thread finishes changing a mapping. Sleeps instead of spinning, because that thread may
  * have a lower priority. */
 void pm_cow_wait(void);
@@ -41,8 +38,5 @@ bool pm_mapping_zero_page(const pm_mapping *seen, uintptr_t address);
 
 /* Returns true if part of the draft's mapping was replaced with zeros, losing bytes written to it. */
 bool pm_mapping_was_zeroed(const pm_client *client, uint32_t slot);
-
-/* Returns a copy in new pages, or NULL with errno set. Async-signal-safe. */
-void *pm_private_copy(const void *from, uint64_t bytes);
 
 #endif

@@ -44,10 +44,14 @@ static uint32_t add(const pm_mapping *mapping) {
 
 void pm_mapping_clear(uint32_t index) {
 	pm_store(&pm_mapping_table[index].kind, PM_MAPPING_TAKEN);
-	if (pm_mapping_table[index].sealed != NULL)
-		pm_memory_free(pm_mapping_table[index].sealed, pm_mapping_table[index].bytes);
-	pm_store(&pm_mapping_table[index].sealed, NULL);
 	pm_mapping_set(index, &(pm_mapping){.kind = PM_MAPPING_NONE});
+}
+
+void pm_mapping_unmap(uint32_t index) {
+	void *address = (void *)pm_mapping_table[index].address;
+	uint64_t bytes = pm_mapping_table[index].bytes;
+	pm_mapping_clear(index);
+	pm_memory_free(address, bytes);
 }
 
 int32_t pm_mappings_open(pm_client *client) {
@@ -79,12 +83,10 @@ void pm_mappings_close(pm_client *client) {
 		uint32_t kind = pm_load(&pm_mapping_table[i].kind);
 		if (kind <= PM_MAPPING_FORKED || pm_load_relaxed(&pm_mapping_table[i].client) != client)
 			continue;
-		void *address = (void *)pm_mapping_table[i].address;
-		uint64_t bytes = pm_mapping_table[i].bytes;
-		bool owned = kind >= PM_MAPPING_OBJECT && !pm_mapping_is_cover(&pm_mapping_table[i]);
-		pm_mapping_clear(i);
-		if (owned)
-			pm_memory_free(address, bytes);
+		if (kind >= PM_MAPPING_OBJECT && !pm_mapping_is_cover(&pm_mapping_table[i]))
+			pm_mapping_unmap(i);
+		else
+			pm_mapping_clear(i);
 	}
 }
 
@@ -103,7 +105,7 @@ void pm_mappings_forbid(pm_client *client) {
 		client->heap = NULL; /* otherwise pm_segment_close would unmap the reserved addresses */
 }
 
-/* Copies a row. Returns false if it is free or being modified, in which case it cannot be the mapping that just
+/* Copies a row. Returns false if it is free, idle or being modified, in which case it cannot be the mapping that just
  * faulted. */
 static bool read_row(uint32_t index, pm_mapping *seen) {
 	const pm_mapping_row *row = &pm_mapping_table[index];
@@ -116,7 +118,7 @@ static bool read_row(uint32_t index, pm_mapping *seen) {
 	                     .at = pm_load_relaxed(&row->at),
 	                     .client = pm_load_relaxed(&row->client)};
 	pm_fence_acquire();
-	return seen->kind > PM_MAPPING_TAKEN && (version & 1) == 0 && pm_load_relaxed(&row->version) == version;
+	return seen->kind > PM_MAPPING_IDLE && (version & 1) == 0 && pm_load_relaxed(&row->version) == version;
 }
 
 bool pm_mapping_find(uintptr_t address, pm_mapping *seen) {

@@ -12,6 +12,7 @@
 enum pm_mapping_kind {
 	PM_MAPPING_NONE,
 	PM_MAPPING_TAKEN,  /* reserved, but not initialized */
+	PM_MAPPING_IDLE,   /* an OBJECT mapping without a lease; see idle_mappings.h */
 	PM_MAPPING_FORKED, /* inaccessible: the parent of this process had views there before the fork */
 	PM_MAPPING_FILE,
 	PM_MAPPING_HEAP,
@@ -21,14 +22,12 @@ enum pm_mapping_kind {
 	PM_MAPPING_PRIVATE
 };
 
-/* An object's copy-on-write state in the heap mapping, stored in the low two bits of pm_client.views.cow_states[slot].
- * The upper bits belong to write_fault.c, which uses them to report each object only once. */
+/* The copy-on-write state of a mapping, or in pm_client.views.cow_states, of an object's part of the heap mapping. */
 enum pm_cow_state {
 	PM_COW_SHARED,
 	PM_COW_PENDING,
 	PM_COW_PRIVATE
 };
-#define PM_COW_BITS 3u
 
 /* A consistent copy of a row of the table. */
 typedef struct pm_mapping {
@@ -49,7 +48,8 @@ typedef struct pm_mapping_row {
 	uintptr_t address;
 	uint64_t bytes, at;
 	pm_client *client;
-	uint8_t *sealed; /* for a PRIVATE mapping that was written to: a copy of its bytes as they were sealed */
+	bool is_reusable; /* for an OBJECT mapping: it becomes idle after its last lease */
+	uint64_t idle_since_ms;
 } pm_mapping_row;
 
 /* Index 0 is unused, because a lease's mapping index 0 means HEAP. */
@@ -64,8 +64,11 @@ uint32_t pm_mapping_reserve(uint32_t from);
 /* Fills and publishes a row obtained from pm_mapping_reserve. */
 void pm_mapping_set(uint32_t index, const pm_mapping *mapping);
 
-/* Frees a row, with its copy of the sealed bytes. */
+/* Frees a row. */
 void pm_mapping_clear(uint32_t index);
+
+/* Frees a row, and unmaps its memory. */
+void pm_mapping_unmap(uint32_t index);
 
 /* Adds a new client's mappings to the table. Returns 0, or NO_MEMORY if the table is full. */
 int32_t pm_mappings_open(pm_client *client);

@@ -1,5 +1,7 @@
 #include "segment/views/private_memory.h"
 
+#include <string.h>
+
 #include "segment/views/copy_on_write.h"
 #include "segment/views/heap_cover.h"
 #include "segment/views/mapping_table.h"
@@ -20,8 +22,8 @@ static uint32_t *cow_state_of(const pm_client *client, uint32_t slot, uint32_t m
 static void lock_mapping(uint32_t *word, bool *was_private) {
 	for (;;) {
 		uint32_t seen = pm_load(word);
-		*was_private = (seen & PM_COW_BITS) == PM_COW_PRIVATE;
-		if ((seen & PM_COW_BITS) != PM_COW_PENDING && pm_cas(word, &seen, (seen & ~PM_COW_BITS) | PM_COW_PENDING))
+		*was_private = seen == PM_COW_PRIVATE;
+		if (seen != PM_COW_PENDING && pm_cas(word, &seen, PM_COW_PENDING))
 			return;
 		pm_cow_wait();
 	}
@@ -39,7 +41,7 @@ static void add_part(pm_client *client, pm_privatizing *it, uint32_t mapping, ui
 		pm_memory_protect(part_at(client, it, part), it->bytes, PM_ACCESS_READ);
 }
 
-bool pm_privatize_begin(pm_client *client, uint32_t slot, pm_privatizing *it) {
+bool pm_privatize_begin(pm_client *client, uint32_t slot, uint64_t limit, pm_privatizing *it) {
 	pm_heap_range of = pm_heap_range_of(client, slot);
 	uint32_t mappings[PM_PRIVATE_PARTS], count = 0, end = pm_load(&pm_mapping_end), cover = 0;
 	pm_covers_remove_empty(client);
@@ -51,6 +53,8 @@ bool pm_privatize_begin(pm_client *client, uint32_t slot, pm_privatizing *it) {
 		mappings[count++] = i;
 	}
 	bool in_heap = client->held.leases[slot] > pm_mapping_leases(client, slot) && pm_cover_of(client, slot) == 0;
+	if (client->views.private_bytes + (count + in_heap) * of.bytes > limit)
+		return false;
 	if (in_heap && (cover = pm_mapping_reserve(PM_MAPPINGS_OF_STORES)) == 0)
 		return false;
 	*it = (pm_privatizing){.slot = slot, .offset = of.at, .bytes = of.bytes};
@@ -64,10 +68,10 @@ bool pm_privatize_begin(pm_client *client, uint32_t slot, pm_privatizing *it) {
 bool pm_privatize_copy(const pm_client *client, pm_privatizing *it) {
 	for (uint32_t i = 0; i < it->count; i++) {
 		pm_private_part *part = &it->parts[i];
-		part->copy = pm_private_copy(part_at(client, it, part), it->bytes);
-		part->sealed = part->was_private ? pm_private_copy(client->heap_writable + it->offset, it->bytes) : NULL;
-		if (part->copy == NULL || (part->was_private && part->sealed == NULL))
+		part->copy = pm_memory_alloc(it->bytes, true);
+		if (part->copy == NULL)
 			return false;
+		memcpy(part->copy, part_at(client, it, part), it->bytes);
 		if (!part->was_private)
 			pm_memory_protect(part->copy, it->bytes, PM_ACCESS_READ);
 	}
@@ -80,8 +84,7 @@ static bool replace(pm_client *client, const pm_privatizing *it, pm_private_part
 	void *at = part_at(client, it, part);
 	if (pm_memory_move(at, part->copy, it->bytes) != 0)
 		return false;
-	pm_store(&pm_mapping_table[part->mapping != 0 ? part->mapping : part->cover].sealed, part->sealed);
-	part->copy = part->sealed = NULL;
+	part->copy = NULL;
 	client->views.private_bytes += it->bytes;
 	if (part->mapping != 0) {
 		pm_store(&pm_mapping_table[part->mapping].kind, PM_MAPPING_PRIVATE);
@@ -95,7 +98,7 @@ static bool replace(pm_client *client, const pm_privatizing *it, pm_private_part
 	                          .client = client};
 	pm_mapping_table[part->cover].leases = 0;
 	pm_mapping_set(part->cover, &cover);
-	pm_cow_set(&pm_mapping_table[part->cover].cow_state, part->was_private ? PM_COW_PRIVATE : PM_COW_SHARED);
+	pm_store(&pm_mapping_table[part->cover].cow_state, part->was_private ? PM_COW_PRIVATE : PM_COW_SHARED);
 	part->cover = 0;
 	client->views.covers++;
 	return true;
@@ -115,14 +118,12 @@ void pm_privatize_end(pm_client *client, pm_privatizing *it) {
 		bool moved = part->mapping == 0 ? part->cover == 0 : pm_mapping_table[part->mapping].kind == PM_MAPPING_PRIVATE;
 		if (part->copy != NULL)
 			pm_memory_free(part->copy, it->bytes);
-		if (part->sealed != NULL)
-			pm_memory_free(part->sealed, it->bytes);
 		if (part->cover != 0)
 			pm_mapping_clear(part->cover);
 		if (part->was_private && !moved)
 			pm_memory_protect(part_at(client, it, part), it->bytes, PM_ACCESS_WRITE);
 		/* Leave the PENDING state, so that blocked writers retry. If a private copy has replaced the object's part of the
 		 * heap mapping, the object counts as copy-on-write there. */
-		pm_cow_set(cow_state, part->was_private || (moved && part->mapping == 0) ? PM_COW_PRIVATE : PM_COW_SHARED);
+		pm_store(cow_state, part->was_private || (moved && part->mapping == 0) ? PM_COW_PRIVATE : PM_COW_SHARED);
 	}
 }

@@ -16,7 +16,7 @@
 typedef struct pm_private_part {
 	uint32_t mapping, cover; /* mapping-table rows: the one to copy (0: the heap), and one for a copy over the heap */
 	bool was_private;        /* the mapping was copy-on-write */
-	void *copy, *sealed;     /* what the mapping shows, and if `was_private`, what the store has */
+	void *copy;              /* what the mapping shows */
 } pm_private_part;
 
 typedef struct pm_privatizing {
@@ -25,9 +25,10 @@ typedef struct pm_privatizing {
 	pm_private_part parts[PM_PRIVATE_PARTS];
 } pm_privatizing;
 
-/* Starts moving the views of the object in `slot` to private memory. Returns false if it has too many mappings or the
- * mapping table is full; do not call pm_privatize_end in that case. */
-bool pm_privatize_begin(pm_client *client, uint32_t slot, pm_privatizing *it);
+/* Starts moving the views of the object in `slot` to private memory. Returns false if it has too many mappings, a
+ * copy of each would bring the private bytes above `limit`, or the mapping table is full; do not call pm_privatize_end
+ * in that case. */
+bool pm_privatize_begin(pm_client *client, uint32_t slot, uint64_t limit, pm_privatizing *it);
 
 /* Copies the bytes of each mapping to private memory. Returns false if out of memory. */
 bool pm_privatize_copy(const pm_client *client, pm_privatizing *it);

@@ -5,6 +5,7 @@
 #include "segment/views/copy_on_write.h"
 #include "segment/client/descriptors.h"
 #include "segment/views/heap_cover.h"
+#include "segment/views/idle_mappings.h"
 #include "segment/views/mapping_table.h"
 #include "platform/cpu/atomic.h"
 #include "platform/memory/memory.h"
@@ -12,6 +13,8 @@
 #define MOVABLE_DRAFT_MAX (16u << 20)
 #define MOVABLE_DRAFT_FRACTION 6u       /* only drafts of at least 1/6 of the capacity can move to private memory */
 #define ISOLATED_DRAFT_MIN (256u << 10) /* smaller drafts are cheap to copy, and many of them would fill the table */
+#define ROWS_KEPT_FROM_READS 256u       /* for drafts and covers */
+#define READ_ADDRESS_BYTES (1ull << 41) /* the mappings for reads of one size take about this much address space */
 
 static bool isolates_drafts;
 
@@ -25,21 +28,73 @@ static uint32_t find_shared(const pm_client *client, uint32_t slot) {
 	return 0;
 }
 
-static uint32_t open_mapping(pm_client *client, uint32_t slot) {
+static uint32_t reserve_row(uint32_t from) {
+	uint32_t index = pm_mapping_reserve(from);
+	return index != 0 ? index : pm_idle_mapping_evict(from);
+}
+
+static uint32_t set_object(pm_client *client, uint32_t slot, uint32_t index, uintptr_t address) {
+	const pm_heap_range of = pm_heap_range_of(client, slot);
+	const pm_mapping mapping = {.kind = PM_MAPPING_OBJECT,
+	                            .slot = slot,
+	                            .address = address,
+	                            .bytes = of.bytes,
+	                            .at = client->plan.heap_at + of.at,
+	                            .client = client};
+	pm_mapping_table[index].leases = 0;
+	pm_mapping_table[index].is_reusable = false;
+	pm_mapping_set(index, &mapping);
+	return index;
+}
+
+static uint32_t open_mapping(pm_client *client, uint32_t slot, uint32_t first_row) {
 	uint64_t at = client->plan.heap_at + pm_heap_range_of(client, slot).at, bytes = pm_heap_range_of(client, slot).bytes;
-	uint32_t index = pm_mapping_reserve(PM_MAPPINGS_OF_STORES);
+	uint32_t index = reserve_row(first_row);
 	if (index == 0)
 		return 0;
 	void *fresh = pm_memory_map(pm_store_fd(client), at, bytes, PM_ACCESS_READ, PM_SHARED);
-	if (fresh == NULL) {
-		pm_mapping_clear(index);
-		return 0;
+	if (fresh == NULL && pm_idle_mappings_drop(NULL))
+		fresh = pm_memory_map(pm_store_fd(client), at, bytes, PM_ACCESS_READ, PM_SHARED);
+	if (fresh != NULL)
+		return set_object(client, slot, index, (uintptr_t)fresh);
+	pm_mapping_clear(index);
+	return 0;
+}
+
+/* Reads may take any number of rows, and must leave the process some of them, and most of its address space. */
+static uint32_t first_row_for_reads(uint64_t bytes) {
+	const uint32_t first = PM_MAPPINGS_OF_STORES + ROWS_KEPT_FROM_READS;
+	const uint64_t rows = READ_ADDRESS_BYTES / bytes + 1;
+	return rows < PM_MAPPINGS - first ? PM_MAPPINGS - (uint32_t)rows : first;
+}
+
+uint32_t pm_mapping_open_own(pm_client *client, uint32_t slot) {
+	const pm_heap_range of = pm_heap_range_of(client, slot);
+	uint32_t index = pm_idle_mapping_take(client, client->plan.heap_at + of.at, of.bytes);
+	index = index != 0 ? set_object(client, slot, index, pm_mapping_table[index].address)
+	                   : open_mapping(client, slot, first_row_for_reads(of.bytes));
+	if (index != 0) {
+		pm_mapping_table[index].leases = 1;
+		pm_mapping_table[index].is_reusable = true;
 	}
-	const pm_mapping mapping = {
-			.kind = PM_MAPPING_OBJECT, .slot = slot, .address = (uintptr_t)fresh, .bytes = bytes, .at = at, .client = client};
-	pm_mapping_table[index].leases = 0;
-	pm_mapping_set(index, &mapping);
 	return index;
+}
+
+bool pm_mapping_is_intact(const pm_client *client, uint32_t slot, uint32_t mapping) {
+	if (mapping == 0)
+		return pm_load(&client->views.cow_states[slot]) == PM_COW_SHARED;
+	return mapping != PM_MAPPING_FIXED && pm_load(&pm_mapping_table[mapping].kind) != PM_MAPPING_PRIVATE &&
+	       pm_load(&pm_mapping_table[mapping].cow_state) == PM_COW_SHARED;
+}
+
+bool pm_heap_is_vacant(const pm_client *client, uint32_t slot) {
+	const uint32_t leases = client->held.leases[slot];
+	/* With any lease, pm_heap_clear_holes assumes that a view shows the pages, and leaves them. */
+	if (leases != 0 && (pm_load(&client->truncation.hole_seen) != 0 ||
+	                    leases > client->held.fixed_leases[slot] + pm_mapping_leases(client, slot)))
+		return false;
+	return (client->views.covers == 0 || !pm_heap_is_covered(client, slot)) &&
+	       (pm_load(&client->views.cow_count) == 0 || pm_mapping_is_intact(client, slot, 0));
 }
 
 const uint8_t *pm_mapping_acquire(pm_client *client, uint32_t slot, uint32_t *mapping) {
@@ -49,11 +104,11 @@ const uint8_t *pm_mapping_acquire(pm_client *client, uint32_t slot, uint32_t *ma
 	    !pm_heap_clear_holes(client, slot))
 		return NULL;
 	if (!covered && (__builtin_expect(pm_load(&client->views.cow_count) == 0, 1) ||
-	                 (pm_load(&client->views.cow_states[slot]) & PM_COW_BITS) == PM_COW_SHARED))
+	                 pm_load(&client->views.cow_states[slot]) == PM_COW_SHARED))
 		return client->heap + pm_to_bytes(client, pm_entry_at(client, slot)->start);
 	*mapping = find_shared(client, slot);
 	if (*mapping == 0)
-		*mapping = open_mapping(client, slot);
+		*mapping = open_mapping(client, slot, PM_MAPPINGS_OF_STORES);
 	if (*mapping == 0)
 		return NULL;
 	pm_mapping_table[*mapping].leases++;
@@ -63,14 +118,14 @@ const uint8_t *pm_mapping_acquire(pm_client *client, uint32_t slot, uint32_t *ma
 uint32_t pm_mapping_add(pm_client *client, uint32_t slot, void *address, uint64_t bytes, bool draft) {
 	const pm_mapping mapping = {
 			.kind = PM_MAPPING_DISK, .slot = slot, .address = (uintptr_t)address, .bytes = bytes, .client = client};
-	uint32_t index = pm_mapping_reserve(PM_MAPPINGS_OF_STORES);
+	uint32_t index = reserve_row(draft ? PM_MAPPINGS_OF_STORES : first_row_for_reads(bytes));
 	if (index == 0)
 		return 0;
 	pm_mapping_table[index].leases = 1;
 	pm_mapping_set(index, &mapping);
 	if (draft) {
-		pm_cow_set(&pm_mapping_table[index].cow_state, PM_COW_PRIVATE);
-		pm_cow_set(&client->views.cow_states[slot], PM_COW_SHARED);
+		pm_store(&pm_mapping_table[index].cow_state, PM_COW_PRIVATE);
+		pm_store(&client->views.cow_states[slot], PM_COW_SHARED);
 	}
 	return index;
 }
@@ -95,6 +150,18 @@ const uint8_t *pm_mapping_retain(uint32_t mapping) {
 	return pm_mapping_address(mapping);
 }
 
+static void drop_lease(pm_client *client, uint32_t mapping) {
+	pm_mapping_row *row = &pm_mapping_table[mapping];
+	if (--row->leases != 0)
+		return;
+	if (row->kind == PM_MAPPING_PRIVATE)
+		client->views.private_bytes -= row->bytes;
+	if (row->kind == PM_MAPPING_OBJECT && row->is_reusable && pm_load(&row->cow_state) == PM_COW_SHARED)
+		pm_idle_mapping_add(client, mapping);
+	else
+		pm_mapping_unmap(mapping);
+}
+
 bool pm_mapping_release(pm_client *client, uint32_t slot, uint32_t mapping) {
 	if (mapping == PM_MAPPING_FIXED) {
 		client->held.fixed_leases[slot]--;
@@ -102,16 +169,9 @@ bool pm_mapping_release(pm_client *client, uint32_t slot, uint32_t mapping) {
 	}
 	if (mapping == 0 && pm_load(&client->views.cow_count) == 0 && client->views.covers == 0)
 		return true;
-	if (mapping != 0 && --pm_mapping_table[mapping].leases == 0) {
-		void *address = (void *)pm_mapping_table[mapping].address;
-		uint64_t bytes = pm_mapping_table[mapping].bytes;
-		if (pm_mapping_table[mapping].kind == PM_MAPPING_PRIVATE)
-			client->views.private_bytes -= bytes;
-		pm_mapping_clear(mapping);
-		pm_memory_free(address, bytes);
-	}
-	if ((pm_load(&client->views.cow_states[slot]) & PM_COW_BITS) == PM_COW_SHARED ||
-	    pm_oversize(client, pm_entry_at(client, slot)) ||
+	if (mapping != 0)
+		drop_lease(client, mapping);
+	if (pm_load(&client->views.cow_states[slot]) == PM_COW_SHARED || pm_oversize(client, pm_entry_at(client, slot)) ||
 	    client->held.leases[slot] - 1 > pm_mapping_leases(client, slot) + client->held.fixed_leases[slot])
 		return true;
 	return pm_heap_show_file(client, slot);
@@ -122,22 +182,6 @@ uint8_t *pm_mapping_payload(const pm_client *client, uint32_t slot, uint32_t map
 	if (mapping == PM_MAPPING_FIXED)
 		return client->heap_writable + offset;
 	return mapping == 0 ? (uint8_t *)(uintptr_t)client->heap + offset : (uint8_t *)pm_mapping_table[mapping].address;
-}
-
-const uint8_t *pm_mapping_sealed_bytes(const pm_client *client, uint32_t slot, uint32_t mapping, const uint8_t *at) {
-	if (mapping == 0) {
-		if ((pm_load(&client->views.cow_states[slot]) & PM_COW_BITS) == PM_COW_SHARED)
-			return NULL;
-		mapping = pm_cover_of(client, slot);
-		if (mapping == 0)
-			return client->heap_writable + (at - client->heap);
-	}
-	if (mapping == PM_MAPPING_FIXED)
-		return at;
-	const pm_mapping_row *row = &pm_mapping_table[mapping];
-	if (pm_load(&row->kind) != PM_MAPPING_OBJECT)
-		return pm_load(&row->sealed) == NULL ? at : pm_load(&row->sealed) + ((uintptr_t)at - row->address);
-	return pm_load(&row->cow_state) == PM_COW_SHARED ? NULL : client->base + row->at + ((uintptr_t)at - row->address);
 }
 
 static int protect(const pm_client *client, uint32_t slot, uint32_t mapping, enum pm_access access) {
@@ -159,7 +203,8 @@ void pm_mapping_isolate_drafts(void) {
 static bool map_draft(pm_client *client, uint32_t slot, uint32_t *mapping) {
 	if (!pm_load_relaxed(&isolates_drafts))
 		return may_move(client, slot) && pm_mapping_acquire(client, slot, mapping) != NULL;
-	*mapping = pm_heap_range_of(client, slot).bytes < ISOLATED_DRAFT_MIN ? 0 : open_mapping(client, slot);
+	*mapping =
+			pm_heap_range_of(client, slot).bytes < ISOLATED_DRAFT_MIN ? 0 : open_mapping(client, slot, PM_MAPPINGS_OF_STORES);
 	return *mapping != 0 && pm_mapping_retain(*mapping) != NULL;
 }
 
@@ -168,12 +213,8 @@ bool pm_mapping_acquire_draft(pm_client *client, uint32_t slot, uint32_t *mappin
 		return false;
 	if (protect(client, slot, *mapping, PM_ACCESS_WRITE) == 0)
 		return true;
-	if (*mapping != 0 && --pm_mapping_table[*mapping].leases == 0) {
-		void *address = (void *)pm_mapping_table[*mapping].address;
-		uint64_t bytes = pm_mapping_table[*mapping].bytes;
-		pm_mapping_clear(*mapping);
-		pm_memory_free(address, bytes);
-	}
+	if (*mapping != 0)
+		drop_lease(client, *mapping);
 	return false;
 }
 

@@ -3,10 +3,13 @@
  *   FILE      the whole file, for reading and writing: for the core
  *   HEAP      the heap, read-only: for views of objects; the pages of a draft are writable
  *   PEEK      the heap again, read-only: for the core's reads without the lock
- *   OBJECT    the extent of one object again, read-only: for views of an object that is copy-on-write in HEAP
+ *   OBJECT    the extent of one object again, read-only: for a read while HEAP is in use or copy-on-write
  *   DISK      the payload of an oversize object in its file: read-only and private; that of a draft is writable
  *   PRIVATE   a copy of an object's extent in anonymous memory. It replaces an OBJECT mapping, or the object's part of
  *             HEAP (then it is a *cover*), at the same address. The object itself has left the store.
+ *
+ * A SEPARATE READ (PLASMID_OPEN_SEPARATE_READS) shares no address with another, so a write stays within it. It gets HEAP
+ * only if no lease uses the object there, and otherwise an OBJECT or DISK mapping of its own, or a copy.
  *
  * A WRITE THROUGH A VIEW faults. Its object then becomes copy-on-write: its extent is mapped again at the same
  * address, writable and private. The kernel copies each page at its first write, and only this process sees the
@@ -36,8 +39,8 @@
  * The handler of a fault finds its mapping without a lock: it reads a row of the table between two equal, even
  * versions.
  *
- * This file has the functions for views and drafts. The others are in mapping_table.h, copy_on_write.h, heap_cover.h
- * and private_memory.h. */
+ * This file has the functions for views and drafts. The others are in mapping_table.h, idle_mappings.h,
+ * copy_on_write.h, heap_cover.h and private_memory.h. */
 #ifndef PM_SEGMENT_VIEW_MAPPING_H
 #define PM_SEGMENT_VIEW_MAPPING_H
 
@@ -49,6 +52,17 @@
 /* Returns the address for a new view of the object and sets *mapping (0: HEAP), or returns NULL if no mapping is
  * available. Requires the lock. The caller holds a lease on the object or is about to take one. */
 const uint8_t *pm_mapping_acquire(pm_client *client, uint32_t slot, uint32_t *mapping);
+
+/* Returns true if HEAP shows the object's sealed bytes, and no view uses them there. Requires the lock. */
+bool pm_heap_is_vacant(const pm_client *client, uint32_t slot);
+
+/* Returns an OBJECT mapping that no view uses, with one lease, or 0 if none is available. The object must own its
+ * pages. Requires the lock. */
+uint32_t pm_mapping_open_own(pm_client *client, uint32_t slot);
+
+/* Returns true if a lease's mapping still shows the object's file: it was not written to, and is not moving to private
+ * memory. Requires the lock. */
+bool pm_mapping_is_intact(const pm_client *client, uint32_t slot, uint32_t mapping);
 
 /* Registers `address` as a mapping of the file that holds the object in `slot`, with one lease, and takes ownership of
  * the memory. Returns the mapping's index, or 0 if the table is full. If `draft` is set, no other lease will reuse the
@@ -80,9 +94,6 @@ bool pm_mapping_acquire_draft(pm_client *client, uint32_t slot, uint32_t *mappin
 /* Returns the address of the object's first byte in the mapping of one of its leases. For PM_MAPPING_FIXED, that is in
  * the core's own mapping. */
 uint8_t *pm_mapping_payload(const pm_client *client, uint32_t slot, uint32_t mapping);
-
-/* Implements plasmid_sealed_bytes for an address in the mapping of one of the object's leases. */
-const uint8_t *pm_mapping_sealed_bytes(const pm_client *client, uint32_t slot, uint32_t mapping, const uint8_t *at);
 
 /* Makes the draft's pages in this mapping read-only. Returns 0 or an errno. */
 int pm_mapping_protect(const pm_client *client, uint32_t slot, uint32_t mapping);

@@ -57,16 +57,14 @@ static bool wake_loop(pm_client *client, pm_client_record *at) {
 	if (round == 0)
 		return true;
 	const uint64_t wake_socket = pm_load(&at->wake_socket);
-	const bool has_rounds = round >= PM_FIRST_ROUND;
 	if (wake_socket == 0)
 		return false;
-	if (pm_load(&at->polled_socket) == wake_socket || (has_rounds && round % 2 == 1))
+	if (pm_load(&at->polled_socket) == wake_socket || round % 2 == 1)
 		return true;
 	if (!pm_wake_socket_send(pm_wake_sender_fd(client), wake_socket, pm_load_relaxed(&at->wake_key)))
 		return false;
 	/* Only after the send, so that a waker that is stopped or killed here holds up no other. */
-	if (has_rounds)
-		(void)pm_cas(&at->loop_waiting, &round, round + 1);
+	(void)pm_cas(&at->loop_waiting, &round, round + 1);
 	return true;
 }
 
@@ -123,9 +121,9 @@ void pm_notify(pm_client *client, uint32_t hash) {
 	client->pending_wakeups.columns |= 1u << pm_wake_column(hash);
 }
 
-/* False for a client of an earlier release, and for one without a waiting event loop. */
+/* Only a waiting event loop reads `woken_keys`. */
 static bool reads_keys(const pm_client_record *record) {
-	return pm_load(&record->loop_waiting) >= PM_FIRST_ROUND;
+	return pm_load(&record->loop_waiting) != 0;
 }
 
 static void add_keys(pm_client_record *record, uint32_t groups, uint32_t columns) {
@@ -217,13 +215,6 @@ static bool has_waiters(pm_client *client, uint64_t buckets) {
 			any |= pm_load_relaxed(word);
 	}
 	return __builtin_expect(any != 0, 0);
-}
-
-void pm_notify_now(pm_client *client, uint32_t hash) {
-	const pm_pending_wakeups one = {.buckets = 1ull << hash % PM_WAIT_BUCKETS, .columns = 1u << pm_wake_column(hash)};
-	pm_fence();
-	if (has_waiters(client, one.buckets))
-		notify_buckets(client, one);
 }
 
 static void notify_waiters(pm_client *client, pm_pending_wakeups pending_wakeups) {

@@ -15,21 +15,19 @@
  * one of 32 *columns*. Normally the waker notes only the group, and the woken loop checks all of its waiters there. It has
  * to, because changes go unnoticed until it has set its bit again. A loop with many waiters in a group marks that as
  * *crowded*. A waker then leaves the bit set, and notes the group and the column in `woken_keys`. Either way is always
- * correct, so the mark is only a hint, and releases up to 0.7 ignore it.
+ * correct, so the mark is only a hint.
  *
  * One datagram at a time is enough for an event loop. Its record's `loop_waiting` is the number of a *round*, which is
  * even, and changes whenever the loop takes its events. A waker that has sent a datagram adds 1 if the round is still
- * the same, and later wakers then send none. A client of 0.7 or earlier stores 1 there, and gets every datagram. */
+ * the same, and later wakers then send none. */
 #ifndef PM_SEGMENT_WAITERS_H
 #define PM_SEGMENT_WAITERS_H
 
 #include "segment/client/client.h"
 
-#define PM_FIRST_ROUND 2u
-
-/* Returns a new value for `loop_waiting`. */
+/* Returns a new value for `loop_waiting`, which is never 0. */
 static inline uint32_t pm_next_round(pm_client *client) {
-	return PM_FIRST_ROUND + 2 * (pm_add(&client->wake_round, 1) % (1u << 30));
+	return 2 + 2 * (pm_add(&client->wake_round, 1) % (1u << 30));
 }
 
 static inline uint32_t pm_wake_column(uint32_t hash) {
@@ -57,15 +55,12 @@ void pm_notify_subscribers(pm_client *client);
 void pm_notify_server(pm_client *client);
 void pm_notify_all(pm_client *client);
 
-/* Like pm_notify, for one thread of the client at index `record`, which is registered for `hash`. Unless that client is
- * of an earlier release, it finds `topic` in its `woken_keys`, and no other client is woken. Change the state first. */
+/* Like pm_notify, for one thread of the client at index `record`, which is registered for `hash`. If that client has a
+ * waiting event loop, it finds `topic` in its `woken_keys`, and no other client is woken. Change the state first. */
 void pm_notify_topic(pm_client *client, uint32_t record, uint32_t hash, uint32_t topic);
 
 /* Delivers the queued wake-ups. Call it directly after the atomic exchange that releases the lock. */
 void pm_deliver_wakeups(pm_client *client, pm_pending_wakeups pending_wakeups);
-
-/* Notifies the waiters on this hash immediately. Called without the lock. */
-void pm_notify_now(pm_client *client, uint32_t hash);
 
 /* Wakes this client's threads and event loops immediately. */
 void pm_wake_own(pm_client *client);

@@ -62,7 +62,7 @@ static bool has_clients(const char *file, const char *subdirectory) {
 		return errno != ENOENT && errno != ENOTDIR;
 	bool any = pm_file_read(fd, &plan, sizeof plan, 0) == 0 &&
 	           plan.generation == strtoull(strrchr(subdirectory, '-') + 1, NULL, 16) &&
-	           pm_bytelock_held(fd, PM_LOCK_BYTES_AT, PM_MAX_CLIENTS) != 0;
+	           pm_bytelock_held(fd, PM_GATE_AT, PM_ALL_LOCK_BYTES) != 0;
 	pm_fd_close(fd);
 	return any;
 }

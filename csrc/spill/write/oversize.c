@@ -219,14 +219,15 @@ void pm_oversize_finish(pm_client *client, uint32_t slot) {
 typedef struct expected {
 	uint64_t bytes, sum, file_offset;
 	uint32_t id[4];
+	bool is_summed; /* this process has verified the checksum for a mapping that it still has */
 } expected;
 
 static int32_t verify_file(pm_client *client, int fd, const char *path, const expected *want) {
 	pm_spill_header header;
-	uint64_t sum, at = pm_file_offset_bytes(want->file_offset);
+	uint64_t sum = want->sum, at = pm_file_offset_bytes(want->file_offset);
 	errno = 0;
 	if (pm_file_read(fd, &header, sizeof header, at - sizeof header) != 0 ||
-	    pm_payload_checksum(fd, at, want->bytes, &sum) != 0)
+	    (!want->is_summed && pm_payload_checksum(fd, at, want->bytes, &sum) != 0))
 		return pm_file_table_failed(client, want->file_offset, path);
 	if (header.magic != PM_SPILL_OBJECT_MAGIC || header.bytes != want->bytes ||
 	    header.generation != client->plan.generation || memcmp(header.id, want->id, sizeof want->id) != 0)
@@ -253,14 +254,12 @@ static int32_t map_file(pm_client *client, const expected *want, void **at) {
 }
 
 /* Registers a new mapping of the object's file. The lock was released while the file was mapped, so the object may be
- * gone by now, or another thread may have mapped it too. In both cases the new mapping is unmapped again. */
+ * gone by now, and the mapping is then unmapped again. */
 static int32_t add_mapping(pm_client *client, uint32_t slot, uint64_t word, void *at, uint64_t bytes,
                            uint32_t *mapping) {
 	uint64_t now = pm_load(&pm_entry_at(client, slot)->word);
 	int32_t r = now == word ? 0 : pm_state_code(pm_word_state(now));
-	if (r == 0)
-		*mapping = pm_mapping_share(client, slot);
-	if (r == 0 && *mapping == 0) {
+	if (r == 0) {
 		*mapping = pm_mapping_add(client, slot, at, bytes, false);
 		if (*mapping != 0)
 			return 0;
@@ -272,17 +271,19 @@ static int32_t add_mapping(pm_client *client, uint32_t slot, uint64_t word, void
 
 /* Maps the object's file for the lease `token`. Releases the lock during I/O, which is safe because the file cannot be
  * removed while the object is leased. */
-static int32_t map_object(pm_client *client, uint32_t slot, uint32_t token, bool *locked) {
+static int32_t map_object(pm_client *client, uint32_t slot, uint32_t token, bool separate, bool *locked) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t *mapping = &pm_token_at(client, token)->count;
 	uint64_t word = pm_load(&entry->word);
 	void *at;
 	*locked = true;
-	*mapping = pm_mapping_share(client, slot);
+	*mapping = separate ? 0 : pm_mapping_share(client, slot);
 	if (*mapping != 0)
 		return 0;
-	expected want = {
-			.bytes = entry->bytes, .sum = client->locations[slot].sum, .file_offset = client->locations[slot].file_offset};
+	expected want = {.bytes = entry->bytes,
+	                 .sum = client->locations[slot].sum,
+	                 .file_offset = client->locations[slot].file_offset,
+	                 .is_summed = pm_mapping_shows(client, slot)};
 	memcpy(want.id, entry->id, sizeof want.id);
 	pm_unlock(client);
 	PM_FAILPOINT("oversize:reading");
@@ -302,14 +303,15 @@ static int32_t map_object(pm_client *client, uint32_t slot, uint32_t token, bool
 	return relocked != 0 ? relocked : r;
 }
 
-int32_t pm_oversize_lease(pm_client *client, uint32_t slot, uint32_t store, uint32_t *token, bool *locked) {
+int32_t pm_oversize_lease(pm_client *client, uint32_t slot, uint32_t store, bool separate, uint32_t *token,
+                          bool *locked) {
 	uint32_t acquired = pm_token_take(client, PM_TOKEN_LEASE, slot, store);
 	*locked = true;
 	*token = 0;
 	if (acquired == 0)
 		return pm_fail(PLASMID_E_NO_MEMORY, "out of memory while creating a lease");
 	pm_lease_add(client, slot, 1);
-	int32_t r = map_object(client, slot, acquired, locked);
+	int32_t r = map_object(client, slot, acquired, separate, locked);
 	if (r == 0)
 		*token = acquired;
 	else

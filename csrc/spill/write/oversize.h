@@ -54,8 +54,9 @@ void pm_oversize_finish(pm_client *client, uint32_t slot);
 
 /* Leases an object that is larger than the heap and maps it from its file. Called with the lock held, but releases it
  * during I/O; *locked reports whether the lock was reacquired. Errors: FREED, LOST (the file is missing or damaged),
- * SPILL, NO_MEMORY, NO_VIEW. */
-int32_t pm_oversize_lease(pm_client *client, uint32_t slot, uint32_t store, uint32_t *token, bool *locked);
+ * SPILL, NO_MEMORY, NO_VIEW. With `separate`, the mapping is one that no other lease has. */
+int32_t pm_oversize_lease(pm_client *client, uint32_t slot, uint32_t store, bool separate, uint32_t *token,
+                          bool *locked);
 
 /* Returns whether to retry a failed write in another spill directory. New files go to the directories in turn, but
  * other processes' files take turns too, so this allows two attempts per directory. */

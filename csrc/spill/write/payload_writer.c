@@ -60,6 +60,13 @@ static int32_t add_table(pm_payload_writer *writer, const plasmid_item *item) {
 	return r;
 }
 
+static int32_t add_pieces(pm_payload_writer *writer, const plasmid_span *piece, uint64_t bytes) {
+	int32_t r = 0;
+	for (; bytes > 0 && r == 0; bytes -= piece++->bytes)
+		r = add(writer, (const uint8_t *)(uintptr_t)piece->address, piece->bytes);
+	return r;
+}
+
 static int32_t add_parts(pm_payload_writer *writer, const plasmid_item *item, bool draft, uint64_t *unfilled_at) {
 	const plasmid_span *spans = (const plasmid_span *)(uintptr_t)item->buffers;
 	bool raw = (item->flags & PLASMID_ITEM_RAW) != 0;
@@ -73,8 +80,7 @@ static int32_t add_parts(pm_payload_writer *writer, const plasmid_item *item, bo
 		if (empty && spans[i].bytes > 0 && *unfilled_at == 0)
 			*unfilled_at = payload_bytes(writer);
 		if (r == 0)
-			r = empty && draft ? skip(writer, spans[i].bytes)
-			                   : add(writer, (const uint8_t *)(uintptr_t)spans[i].address, spans[i].bytes);
+			r = empty && draft ? skip(writer, spans[i].bytes) : add_pieces(writer, pm_first_piece(item, i), spans[i].bytes);
 	}
 	return r == 0 ? flush(writer) : r;
 }

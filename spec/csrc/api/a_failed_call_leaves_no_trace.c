@@ -111,7 +111,7 @@ static void a_name_that_is_taken_evicts_nothing(void) {
 	plasmid_stats before, after;
 	WELL(plasmid_put_many(store, &item, 1));
 	do {
-		int32_t token = plasmid_put_small(store, 4000);
+		int32_t token = put_evictable(store, 4000);
 		WELL(token);
 		WELL(plasmid_forget(store, (uint32_t)token));
 		WELL(plasmid_stats_of(store, &before));

@@ -165,7 +165,7 @@ static void *watch(void *unused) {
 		WELL(plasmid_requests(store, remotes, 16));
 		WELL(plasmid_remotes(store, 1, remotes, 16, &next));
 		WELL(plasmid_reap(store));
-		ALLOWED(plasmid_trim(store));
+		ALLOWED(trim_store(store));
 		WELL(plasmid_check(store));
 		rest(from_ms, 2);
 	}

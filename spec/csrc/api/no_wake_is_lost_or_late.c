@@ -249,7 +249,7 @@ static uint64_t real_bytes(const pm_client *client) {
 /* The object to be mapped is gone, and its pages were released. */
 static void pages_given_back_stay_away(plasmid_store *store) {
 	pm_client *client = store->client;
-	WELL(plasmid_trim(store));
+	WELL(trim_store(store));
 	uint64_t before = real_bytes(client);
 	uint64_t committed = (uint64_t)pm_load(&client->super->committed) * PM_MIN_GRANULE;
 	pm_prefault(client, committed, 64u << 20);

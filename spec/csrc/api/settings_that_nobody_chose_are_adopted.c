@@ -92,7 +92,7 @@ static void adopt_after_overflow(const char *point, bool dies_overflowing) {
 	while ((r = try_on_disk(store, count, &on_disk[count])) >= 0)
 		CHECK(++count < 10);
 	CHECK(r == PLASMID_E_SPILL_LIMIT && count == 8 && spilling_files(&overflow, NULL) == 8);
-	CHECK(plasmid_spills(store) == 0 && plasmid_spill(store, 1) == 0 && stats_of(store).spill_folders == 0);
+	CHECK(plasmid_spills(store) == 0 && plasmid_spill(store, 1) == 0 && stats_of(store).spill_directories == 0);
 	if (!dies_overflowing)
 		finish_adopter(pid, go[1], point != NULL);
 	WELL(plasmid_close(store));

@@ -143,8 +143,8 @@ static void a_gap_is_exact(void) {
 		int32_t token = plasmid_put_small(store, 8);
 		WELL(token);
 		plasmid_ref ref = plasmid_exchange_of(store)->ref;
-		WELL(plasmid_forget(store, (uint32_t)token));
 		WELL(plasmid_free(store, REF(ref)));
+		WELL(plasmid_forget(store, (uint32_t)token));
 	}
 	CHECK(plasmid_next_events(store, (uint32_t)all, rows, ROWS) == (int32_t)ROWS);
 	CHECK(rows[0].kind == PLASMID_KIND_GAP && rows[0].bytes == 2 * puts - PM_EVENT_CELLS);

@@ -90,22 +90,26 @@ static void no_update_is_lost(void) {
 	end(store);
 }
 
-static void a_lane_checks_the_condition_and_keeps_the_pin(void) {
+static void a_lane_checks_the_condition_and_keeps_or_ends_the_pin(void) {
 	plasmid_ref stale, seen;
 	plasmid_store *store = open_store();
 	pm_notifier_stop(store->client); /* it may take the lock */
 	increment(store, 2 * PM_PREALLOCATION_SLOTS, PLASMID_ITEM_PIN_NAME);
 	const uint32_t count = read_count(store, &stale);
 	const uint64_t clock = store->client->super->clock;
-	increment(store, 1000, 0);
+	increment(store, 1000, PLASMID_ITEM_PIN);
 	CHECK(store->client->super->clock == clock);
 	/* The lane reuses a few slots, so one of these versions has the slot of the stale one. */
 	for (uint32_t i = 0; i < 2 * PM_PREALLOCATION_SLOTS; i++) {
 		CHECK(!write_count(store, stale, 0, 0) && !write_count(store, (plasmid_ref){0}, 0, 0));
-		increment(store, 1, 0);
+		increment(store, 1, PLASMID_ITEM_PIN_NAME);
 	}
 	CHECK(read_count(store, &seen) == count + 1000 + 2 * PM_PREALLOCATION_SLOTS);
-	WELL(plasmid_unpin(store, REF(seen)));
+	CHECK(pm_entry_at(store->client, seen.slot)->name_pins);
+	increment(store, 1, 0);
+	CHECK(store->client->super->lanes != 0);
+	read_count(store, &seen);
+	CHECK(plasmid_unpin(store, REF(seen)) == PLASMID_E_NOT_PINNED);
 	WELL(plasmid_free(store, REF(seen)));
 	CHECK(!write_count(store, seen, 0, 0));
 	end(store);
@@ -157,7 +161,7 @@ static void a_turn_ends_with_its_process(bool dies) {
 int main(void) {
 	name = fresh_name();
 	no_update_is_lost();
-	a_lane_checks_the_condition_and_keeps_the_pin();
+	a_lane_checks_the_condition_and_keeps_or_ends_the_pin();
 	turns_are_taken_in_order();
 	a_turn_ends_with_its_process(true);
 	a_turn_ends_with_its_process(false);

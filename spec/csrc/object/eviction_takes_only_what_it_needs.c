@@ -285,8 +285,8 @@ static void an_emptied_store_holds_as_much_as_a_new_one(bool is_scattered) {
 		const int32_t token = plasmid_put_small(store, 8);
 		WELL(token);
 		ref = plasmid_exchange_of(store)->ref;
-		WELL(plasmid_forget(store, (uint32_t)token));
 		WELL(plasmid_free(store, REF(ref)));
+		WELL(plasmid_forget(store, (uint32_t)token));
 	}
 	for (uint32_t i = 0; i < count; i++)
 		plasmid_free(store, REF(refs[i]));

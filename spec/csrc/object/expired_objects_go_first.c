@@ -8,7 +8,7 @@
 #define OBJECTS 200u
 
 static plasmid_ref put(plasmid_store *store, bool kept) {
-	int32_t token = plasmid_put_small(store, BYTES);
+	int32_t token = put_evictable(store, BYTES);
 	WELL(token);
 	plasmid_ref ref = plasmid_exchange_of(store)->ref;
 	if (!kept)

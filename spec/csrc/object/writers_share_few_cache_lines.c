@@ -145,8 +145,23 @@ static void put(uint32_t step) {
 	drop_later((uint32_t)token);
 }
 
+static void put_without_pin(uint32_t step) {
+	(void)step;
+	int32_t token = put_evictable(store, 1);
+	WELL(token);
+	drop_later((uint32_t)token);
+}
+
+/* A collection may release the earlier handles between the put and the free. */
 static void put_and_free(uint32_t step) {
-	put(step);
+	static int32_t previous;
+	(void)step;
+	if (previous == 0)
+		WELL(previous = plasmid_put_small(store, 1));
+	const int32_t token = plasmid_put_small(store, 1);
+	WELL(token);
+	drop_later((uint32_t)previous);
+	previous = token;
 	WELL(plasmid_free(store, REF(plasmid_exchange_of(store)->ref)));
 }
 
@@ -256,7 +271,8 @@ int main(void) {
 			{.what = "put and free", .operate = put_and_free},
 			{.what = "put, free and dispose", .operate = put_free_and_dispose},
 			{.what = "put, replace and free", .operate = all_three},
-			{.what = "put into a full store", .operate = put, .evicts = true},
+			{.what = "put and drop", .operate = put},
+			{.what = "put into a full store", .operate = put_without_pin, .evicts = true},
 	};
 	tally = mmap(NULL, sizeof *tally, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	CHECK(tally != MAP_FAILED);

@@ -71,7 +71,7 @@ static void use(plasmid_store *store, uint8_t fill) {
 	int32_t number = plasmid_subscribe(store, ~0u, 0);
 	WELL(number);
 	WELL(plasmid_unsubscribe(store, (uint32_t)number));
-	WELL(plasmid_trim(store));
+	WELL(trim_store(store));
 	CHECK(plasmid_reap(store) == 0);
 	WELL(plasmid_check(store));
 	CHECK(pm_load(&store->client->super->destroyed) == 0 && pm_load(&store->client->refused) == 0);

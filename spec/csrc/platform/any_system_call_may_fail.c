@@ -80,7 +80,7 @@ static int32_t do_wait(void) {
 }
 
 static int32_t do_trim(void) {
-	int32_t r = plasmid_trim(store);
+	int32_t r = trim_store(store);
 	return r < 0 ? r : 0;
 }
 

@@ -59,7 +59,7 @@ static void fill_and_look(plasmid_store *store) {
 			if (i % 3 != 1 || i == OBJECTS - 1)
 				look_and_write(store, refs[i], i + 1, size_of(i));
 	WELL(plasmid_check(store));
-	WELL((int32_t)plasmid_trim(store));
+	WELL(trim_store(store));
 	WELL(plasmid_check(store));
 	for (uint32_t i = 0; i < OBJECTS; i++)
 		plasmid_free(store, REF(refs[i]));

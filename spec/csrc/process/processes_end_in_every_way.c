@@ -223,6 +223,7 @@ static void a_stopped_owner_is_waited_for_within_bounds_and_goes_on(void) {
 static void hold_things(void) {
 	plasmid_store *store = open_store(0);
 	WELL(plasmid_put_small(store, 64));
+	WELL(put_evictable(store, 64));
 	plasmid_item item = {.inband = (uint64_t)(uintptr_t) "abc", .inband_bytes = 3};
 	WELL(plasmid_create(store, &item));
 	say();
@@ -321,6 +322,7 @@ static void a_program_started_by_a_client_has_nothing_of_it(void) {
 static void exit_at_once(void) {
 	plasmid_store *store = open_store(0);
 	WELL(plasmid_put_small(store, 64));
+	WELL(put_evictable(store, 64));
 	plasmid_item item = {.inband = (uint64_t)(uintptr_t) "abc", .inband_bytes = 3};
 	WELL(plasmid_create(store, &item));
 	exit(0);

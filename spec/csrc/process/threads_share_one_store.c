@@ -41,6 +41,11 @@ int main(void) {
 	       (unsigned long long)stats.evicted_total, stats.objects);
 	CHECK(stats.tokens == 0 && stats.leases == 0 && stats.handles == 0 && stats.clients == 1);
 
+	plasmid_exchange *exchange = plasmid_exchange_of(store);
+	for (uint32_t i = 0; i < NAMES; i++)
+		if (plasmid_find(store, (uint32_t)snprintf((char *)exchange->name, PLASMID_NAME_BYTES, "n/%u", i)) == 0)
+			WELL(plasmid_free(store, REF(exchange->ref)));
+
 	/* Nothing is retained, so everything is evicted for one object as large as the store. */
 	plasmid_span span = {.bytes = (8u << 20) - 64};
 	plasmid_item item = {.buffers = (uint64_t)(uintptr_t)&span, .buffer_count = 1};

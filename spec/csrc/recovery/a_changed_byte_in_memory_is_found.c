@@ -100,9 +100,9 @@ static void every_object_has_a_checksum(plasmid_store *store) {
 	memset(plasmid_exchange_of(store)->data, 5, 33);
 	WELL(plasmid_fulfil(store, REF(refs[count]), 33));
 	count++;
-	/* An object that reuses an evicted object's slot gets its own checksum. */
-	for (uint32_t i = 0; i < 5000; i++)
-		WELL(plasmid_forget(store, (uint32_t)plasmid_put_small(store, 300)));
+	/* An object that reuses the slot of an evicted or transient object gets its own checksum. */
+	for (uint32_t i = 0; i < 10000; i++)
+		WELL(plasmid_forget(store, (uint32_t)(i % 2 ? put_evictable : plasmid_put_small)(store, 300)));
 	for (uint32_t i = 0; i < count; i++) {
 		plasmid_payload_check check;
 		plasmid_object_row row;

@@ -211,8 +211,7 @@ static void use(uint64_t *random) {
 		ALLOW(r == PLASMID_E_INVALID ? 0 : r); /* it must stay in memory */
 	}
 	check_payloads();
-	int64_t given = plasmid_trim(store);
-	ALLOW((int32_t)(given < 0 ? given : 0));
+	ALLOW(trim_store(store));
 	int32_t r = 0;
 	for (int i = 0; i < 4; i++)
 		r = plasmid_check(store);

@@ -97,7 +97,7 @@ static int32_t step(plasmid_store *store, uint64_t *seed) {
 	if (way < 54)
 		return plasmid_free(store, REF(ref));
 	if (way == 54)
-		return plasmid_trim(store);
+		return trim_store(store);
 	if (way == 55)
 		return plasmid_check(store);
 	if (way == 56)

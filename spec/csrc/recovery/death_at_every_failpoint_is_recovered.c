@@ -64,9 +64,10 @@ static void initialize(void) {
 	exit(0);
 }
 
-static void put_and_drop(plasmid_store *store, uint32_t bytes, uint32_t times) {
+static void put_and_drop(plasmid_store *store, int32_t (*put)(plasmid_store *, uint32_t), uint32_t bytes,
+                         uint32_t times) {
 	for (uint32_t i = 0; i < times; i++) {
-		int32_t token = plasmid_put_small(store, bytes);
+		int32_t token = put(store, bytes);
 		WELL(token);
 		WELL(plasmid_forget(store, (uint32_t)token));
 	}
@@ -95,7 +96,7 @@ static void make_and_fill_a_hole(plasmid_store *store) {
 		items[i] = (plasmid_item){.buffers = (uint64_t)(uintptr_t)&spans[i], .buffer_count = 1};
 	WELL(plasmid_put_many(store, items, 2));
 	WELL(plasmid_free(store, REF(items[0].ref)));
-	WELL(plasmid_trim(store));
+	WELL(trim_store(store));
 	WELL(plasmid_put_many(store, items, 1));
 	for (int i = 0; i < 2; i++)
 		WELL(plasmid_free(store, REF(items[i].ref)));
@@ -130,11 +131,10 @@ static void operate(plasmid_store *store) {
 	for (uint32_t turn = 0; turn < 30; turn++) {
 		int32_t token = 0;
 		WELL(plasmid_watch_space(store)); /* so that there is a waiter to wake */
-		put_and_drop(store, 10, 40);
+		put_and_drop(store, plasmid_put_small, 10, 40);
 		keep_a_promise(store, turn);
-		if (turn == 10)
-			put_and_drop(store, 4000,
-			             300); /* more than there is space for, so each put takes over the extent of another object */
+		if (turn == 10) /* more than there is space for, so each put takes over the extent of another object */
+			put_and_drop(store, put_evictable, 4000, 300);
 		WELL(token = plasmid_put_small(store, 100 + turn));
 		plasmid_ref ref = exchange->ref;
 		put_named(store, 1000, PLASMID_ITEM_REPLACE, &ref, 1);
@@ -142,10 +142,10 @@ static void operate(plasmid_store *store) {
 		plasmid_item item = {.buffers = (uint64_t)(uintptr_t)&span, .buffer_count = 1};
 		int32_t draft = plasmid_create(store, &item);
 		WELL(draft);
-		if (turn % 3 == 0)
-			WELL(plasmid_abort(store, (uint32_t)draft));
-		else
-			WELL(plasmid_seal(store, (uint32_t)draft));
+		const int32_t sealed = turn % 3 == 0 ? plasmid_abort(store, (uint32_t)draft) : plasmid_seal(store, (uint32_t)draft);
+		WELL(sealed);
+		if (turn % 3 == 2 && turn > 8) /* with all of them retained, the next would fit only in some layouts */
+			WELL(plasmid_forget(store, (uint32_t)sealed));
 		plasmid_release(NULL, (void *)(uintptr_t)item.context);
 		if (turn % 3 == 1) {
 			WELL(plasmid_lease(store, REF(item.ref)));
@@ -161,7 +161,7 @@ static void operate(plasmid_store *store) {
 			CHECK(plasmid_create(store, &most) == PLASMID_E_STORE_FULL);
 		}
 		WELL(plasmid_reap(store));
-		WELL(plasmid_trim(store));
+		WELL(trim_store(store));
 	}
 	for (uint32_t mib = 2; mib < 5; mib++)
 		WELL(plasmid_resize(store, mib << 20));

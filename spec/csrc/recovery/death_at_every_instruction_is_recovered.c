@@ -29,6 +29,8 @@
 typedef struct object {
 	uint32_t slot, id[4], pins;
 	bool leased, handled; /* by the survivor */
+	bool is_transient;
+	bool is_doomed; /* transient, and only the process that dies holds it */
 } object;
 
 typedef struct picture {
@@ -92,6 +94,8 @@ static void take_picture(const segment_view *view, picture *out) {
 		               .pins = pins_of(view, slot),
 		               .leased = (holder_bits_at(view, slot)[0] >> SURVIVOR & 1) != 0,
 		               .handled = (handles_at(view, slot) >> SURVIVOR & 1) != 0};
+		at->is_transient = pm_entry_transient(entry);
+		at->is_doomed = at->is_transient && at->pins == 0 && entry->contained == 0 && !at->leased && !at->handled;
 		memcpy(at->id, entry->id, sizeof at->id);
 	}
 }
@@ -218,7 +222,7 @@ static void begin_pinned(void) {
 
 static void begin_name_pinned(void) {
 	open_store();
-	put(300, "version", NULL, 0, PLASMID_ITEM_PIN_NAME);
+	target = put(300, "version", NULL, 0, PLASMID_ITEM_PIN_NAME);
 	WELL(plasmid_forget(store, token));
 }
 
@@ -305,7 +309,9 @@ static void begin_full(void) {
 
 static void do_put_small(void) {
 	memset(plasmid_exchange_of(store)->data, 33, 33);
-	WELL(plasmid_put_small(store, 33));
+	const int32_t handle = plasmid_put_small(store, 33);
+	WELL(handle);
+	token = (uint32_t)handle;
 }
 
 /* Puts as many objects as a store needs before it preallocates, and one more. */
@@ -417,18 +423,33 @@ static void begin_counted_pin(void) {
 	target = put(300, "version", NULL, 0, PLASMID_ITEM_PIN);
 	WELL(plasmid_forget(store, token));
 }
-static void do_update(void) {
+static void expect_target(void) {
 	WELL(plasmid_put_if(store, 0, 0, 0, PLASMID_IF_UPDATE | PLASMID_IF_BOUND, REF(target)));
+}
+static void do_update(void) {
+	expect_target();
+	do_replace_pinned();
+}
+static void do_update_unpinned(void) {
+	expect_target();
 	do_replace_unpinned();
 }
-/* The name is pinned, and no other version is left. */
-static void look_for_one_pinned_version(void) {
+/* Returns the version that has the name. No other version is left. */
+static const pm_entry *only_version(void) {
 	const uint32_t bound = named("version").slot;
 	for (uint32_t slot = 1; slot <= store->client->super->entries_used; slot++) {
 		const pm_entry *entry = pm_entry_at(store->client, slot);
 		if (pm_state_of(entry) == PLASMID_SEALED && (entry->bytes == 300 || entry->bytes == 310))
-			CHECK(slot == bound && pm_entry_pinned(entry));
+			CHECK(slot == bound);
 	}
+	return pm_entry_at(store->client, bound);
+}
+static void look_for_one_pinned_version(void) {
+	CHECK(pm_entry_pinned(only_version()));
+}
+static void look_for_pin_until_replaced(void) {
+	const pm_entry *entry = only_version();
+	CHECK(pm_entry_pinned(entry) == (entry->bytes == 300));
 }
 static void look_for_both_or_none(void) {
 	CHECK(bytes_of("many/0") == bytes_of("many/1"));
@@ -517,7 +538,7 @@ static void do_grow(void) {
 	WELL(plasmid_create(store, &item));
 }
 static void do_trim(void) {
-	WELL(plasmid_trim(store));
+	WELL(trim_store(store));
 }
 
 /* A replaced version that only this process's handle keeps. It contains another object. */
@@ -529,9 +550,19 @@ static void begin_replaced(void) {
 	do_replace_pinned();
 	token = first;
 }
+static void do_put_transient(void) {
+	put(300, NULL, NULL, 0, PLASMID_ITEM_TRANSIENT);
+}
 static void begin_transient(void) {
 	open_store();
-	put(300, NULL, NULL, 0, PLASMID_ITEM_TRANSIENT);
+	do_put_transient();
+}
+static void begin_transient_draft(void) {
+	open_store();
+	plasmid_item item = item_of(300, NULL, NULL, 0, PLASMID_ITEM_TRANSIENT);
+	const int32_t made = plasmid_create(store, &item);
+	WELL(made);
+	token = (uint32_t)made;
 }
 
 /* Leaves a free extent of two chunks in front of a pinned object, and more free space behind it. */
@@ -624,10 +655,11 @@ static void do_privatize(void) {
 	CHECK(plasmid_privatize(store, UINT64_MAX) > 0);
 }
 
-/* The client has a lease, a handle and a draft when it is killed. */
+/* The client has a lease, a handle, a transient object and a draft when it is killed. */
 static void die_holding(void) {
 	begin_leased();
 	WELL(plasmid_retain(store, REF(named("cache/3"))));
+	do_put_transient();
 	plasmid_ref refs[2] = {named("pinned"), named("cache/1")};
 	draft(300, "draft", refs, 2);
 	pause_here();
@@ -737,6 +769,26 @@ static void begin_lane_held(void) {
 	begin_lane();
 	do_lane_put();
 }
+static void do_lane_put_transient(void) {
+	put_in_lane(NULL, PLASMID_ITEM_TRANSIENT);
+}
+static void begin_lane_transient(void) {
+	begin_lane();
+	do_lane_put_transient();
+}
+static void begin_lane_pinned(void) {
+	begin_lane();
+	do_lane_replace();
+	do_lane_forget();
+}
+static void do_lane_update(void) {
+	expect_target();
+	do_lane_replace();
+}
+static void do_lane_update_unpinned(void) {
+	expect_target();
+	put_in_lane("own", PLASMID_ITEM_REPLACE);
+}
 static void begin_lane_freed(void) {
 	begin_lane_held();
 	do_lane_free();
@@ -779,6 +831,9 @@ static void die_in_lane(void) {
 /* The name has an object, the old or the new one. */
 static void look_for_own(void) {
 	named("own");
+}
+static void look_for_own_pinned(void) {
+	CHECK(pm_entry_pinned(pm_entry_at(store->client, named("own").slot)));
 }
 
 /* ---- operations on shared structures ------------------------------------------------------------------- */
@@ -855,7 +910,7 @@ static void open_growing_limits(void) {
 	WELL(made);
 	overflow_token = (uint32_t)made;
 }
-/* Returns the uses that the key has afterwards. With overflow 0, it acts like release 0.3. */
+/* Returns the uses that the key has afterwards. With overflow 0, it does not use the shards. */
 static uint32_t use_key(uint32_t overflow, uint32_t action, uint32_t key, uint32_t seconds_ago) {
 	plasmid_limited limited;
 	memcpy(plasmid_exchange_of(store)->name, &key, sizeof key);
@@ -890,7 +945,7 @@ static void begin_old_shard(void) {
 static void do_limit_adds_a_key(void) {
 	use_keys(999, 1000, 0);
 }
-/* The keys [from, to) have their use, also for 0.3. A new key has at most `inherited` uses of others. */
+/* The keys [from, to) have their use, also without the shards. A new key has at most `inherited` uses of others. */
 static void look_for_uses(uint32_t from, uint32_t to, uint32_t inherited) {
 	plasmid_store *examiner = store;
 	open_store();
@@ -1166,6 +1221,10 @@ static void begin_failure(void) {
 static void do_reject_with_failure(void) {
 	CHECK(plasmid_channel_fail(store, token, receiver, target.slot, dead_letters, &failure, 0) == 1);
 }
+static void do_reject_within_share(void) {
+	CHECK(plasmid_channel_fail(store, token, receiver, target.slot, dead_letters, &failure, PLASMID_FAIL_WITHIN_SHARE) ==
+	      1);
+}
 static void begin_requeue(void) {
 	begin_failure();
 	do_reject_with_failure();
@@ -1370,6 +1429,20 @@ static const operation OPERATIONS[] = {
      .act = do_update,
      .moves_pins = true,
      .look = look_for_one_pinned_version},
+		{.what = "update, asks for no pin",
+     .prepare = begin_counted_pin,
+     .act = do_update_unpinned,
+     .moves_pins = true,
+     .look = look_for_one_pinned_version},
+		{.what = "update, keeps name's pin",
+     .prepare = begin_name_pinned,
+     .act = do_update,
+     .look = look_for_one_pinned_version},
+		{.what = "update, ends name's pin",
+     .prepare = begin_name_pinned,
+     .act = do_update_unpinned,
+     .look = look_for_pin_until_replaced},
+		{.what = "put, transient", .prepare = begin, .act = do_put_transient},
 		{.what = "put, moves a name's pin", .prepare = begin_name_pinned, .act = do_replace_pinned},
 		{.what = "put, ends a name's pin", .prepare = begin_name_pinned, .act = do_replace_unpinned},
 		{.what = "put, contains", .prepare = begin, .act = do_put_container},
@@ -1391,6 +1464,7 @@ static const operation OPERATIONS[] = {
 		{.what = "create, evicts", .prepare = begin_full, .act = do_evict_many},
 		{.what = "create, evicts container", .prepare = begin_in_the_way, .act = do_evict_many},
 		{.what = "seal", .prepare = begin_draft, .act = do_seal},
+		{.what = "seal, transient", .prepare = begin_transient_draft, .act = do_seal},
 		{.what = "seal, contains", .prepare = begin_container_draft, .act = do_seal},
 		{.what = "lock, gives turns", .prepare = begin, .act = do_give_turns},
 		{.what = "lock, reserved", .prepare = begin, .act = do_reserve_lock},
@@ -1434,6 +1508,7 @@ static const operation OPERATIONS[] = {
 		{.what = "part", .prepare = begin_held, .act = do_close},
 		{.what = "put, preallocates", .prepare = begin_before_preallocation, .act = do_put_small, .max_objects = 8192},
 		{.what = "put, preallocated", .prepare = begin_preallocated, .act = do_put_small, .max_objects = 8192},
+		{.what = "drop, preallocated", .prepare = begin_preallocated, .act = do_forget, .max_objects = 8192},
 		{.what = "create, takes back", .prepare = begin_preallocated, .act = do_take_back, .max_objects = 8192},
 		{.what = "detach, with preallocated entries", .prepare = begin_preallocated, .act = do_close, .max_objects = 8192},
 		{.what = "checksums, the first", .prepare = begin_preallocated, .act = do_add_sums, .max_objects = 8192},
@@ -1461,6 +1536,15 @@ static const operation OPERATIONS[] = {
 		{.what = "recover, half-way", .act = do_open, .dead = die_putting, .changes = 40},
 		{.what = "recover, freeing", .act = do_open, .dead = die_freeing, .changes = 6},
 		{.what = "lane, put", .prepare = begin_lane, .act = do_lane_put, LANE},
+		{.what = "lane, put, transient", .prepare = begin_lane, .act = do_lane_put_transient, LANE},
+		{.what = "lane, drop, transient", .prepare = begin_lane_transient, .act = do_lane_forget, LANE},
+		{.what = "lane, update",
+     .prepare = begin_lane_pinned,
+     .act = do_lane_update,
+     .max_objects = 8192,
+     .mib = 4,
+     .look = look_for_own_pinned},
+		{.what = "lane, update, ends pin", .prepare = begin_lane_pinned, .act = do_lane_update_unpinned, LANE},
 		{.what = "lane, replace", .prepare = begin_lane, .act = do_lane_replace, LANE},
 		{.what = "lane, replace, summed",
      .prepare = begin_lane,
@@ -1506,6 +1590,7 @@ static const operation OPERATIONS[] = {
 		{.what = "channel, leases expire", .prepare = begin_expired, .act = do_look, .look = look_for_unattempted},
 		{.what = "channel, dead letter", .prepare = begin_dead_letter, .act = do_reject, .look = look_in_both_channels},
 		{.what = "channel, failure", .prepare = begin_failure, .act = do_reject_with_failure, .look = look_for_failure},
+		{.what = "channel, undecodable", .prepare = begin_failure, .act = do_reject_within_share, .look = look_for_failure},
 		{.what = "channel, requeue", .prepare = begin_requeue, .act = do_requeue, .look = look_for_failure},
 		{.what = "channel, purge", .prepare = begin_channel, .act = do_purge, .look = look_for_purged},
 		{.what = "channel, restore",
@@ -1644,7 +1729,9 @@ static void free_everything(const segment_view *view) {
 	take_picture(view, &all);
 	for (uint32_t i = 0; i < all.count; i++) {
 		const object *at = &all.objects[i];
-		WELL(plasmid_free(store, at->slot, at->id[0], at->id[1], at->id[2], at->id[3]));
+		const int32_t r = plasmid_free(store, at->slot, at->id[0], at->id[1], at->id[2], at->id[3]);
+		if (r != PLASMID_E_LOST || !at->is_transient) /* otherwise, it has gone with its container */
+			WELL(r);
 	}
 	WELL(plasmid_drain(store));
 	WELL(plasmid_stats_of(store, &stats));
@@ -1791,7 +1878,8 @@ static void between(const findings *all, uint32_t points, const picture *before,
 	compare(before, after, &whole);
 	for (uint32_t i = 0; i < points; i++) {
 		for (uint32_t k = 0; k < before->count; k++) {
-			CHECK(whole.missing[k] || !all[i].missing[k]);
+			const object *was = &before->objects[k];
+			CHECK(whole.missing[k] || !all[i].missing[k] || was->is_doomed || find(after, was)->is_doomed);
 			CHECK(whole.repinned[k] || !all[i].repinned[k] || (now_stepped->moves_pins && whole.missing[k]));
 		}
 		for (uint32_t k = 0; k < all[i].fresh.count; k++)

@@ -132,7 +132,7 @@ static int32_t put_object(uint32_t i, uint32_t flags) {
 static void put_smalls(uint32_t count) {
 	for (uint32_t i = 0; i < count; i++) {
 		memset(plasmid_exchange_of(store)->data, (int)i, 64);
-		int32_t token = plasmid_put_small(store, 1 + below(200));
+		int32_t token = (i % 3 == 0 ? put_evictable : plasmid_put_small)(store, 1 + below(200));
 		if (token > 0 && i % 4 != 0)
 			plasmid_forget(store, (uint32_t)token);
 	}
@@ -810,7 +810,7 @@ static void use_all(void) {
 	}
 	use_events(subscription);
 	plasmid_reap(store);
-	plasmid_trim(store);
+	trim_store(store);
 	plasmid_compact(store);
 	if (summed)
 		check_payloads();

@@ -6,6 +6,7 @@
 #include "worker.h"
 
 #include "segment/client/client.h"
+#include "segment/layout/entry.h"
 
 #define MOST 256u
 #define BATCH 256u     /* flips per child process */
@@ -80,6 +81,8 @@ static void learn(const char *name, bool dies) {
 	for (uint32_t slot = 1; slot <= view.super->entries_used; slot++) {
 		const pm_entry *entry = &entries[slot];
 		if (pm_word_state(entry->word) != PLASMID_SEALED || entry->references != 0 || entry->bytes > 4096)
+			continue;
+		if (pm_entry_transient(entry)) /* it goes with a dead client, or with a container that is lost */
 			continue;
 		known *at = &objects[object_count++];
 		*at = (known){.ref.slot = slot, .bytes = (uint32_t)entry->bytes};

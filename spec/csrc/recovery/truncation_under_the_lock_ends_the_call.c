@@ -86,7 +86,7 @@ static int32_t lease(void) {
 	return plasmid_lease(store, REF(outer));
 }
 static int32_t trim(void) {
-	return plasmid_trim(store);
+	return trim_store(store);
 }
 static int32_t subscribe(void) {
 	return plasmid_subscribe(store, UINT32_MAX, 1);

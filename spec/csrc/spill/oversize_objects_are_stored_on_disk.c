@@ -42,7 +42,7 @@ static void it_comes_and_goes(uint32_t folders) {
 	refs[1] = put_number(store, 2, WORDS + 3, 1, refs, 1);
 	refs[2] = put_number(store, 3, WORDS, 0, refs, 2);
 	plasmid_stats stats = stats_of(store);
-	CHECK(stats.spilled == 2 && stats.spill_files == 2 && stats.spill_folders == folders && stats.sealed_total == 3);
+	CHECK(stats.spilled == 2 && stats.spill_files == 2 && stats.spill_directories == folders && stats.sealed_total == 3);
 	CHECK(stats.disk_bytes > 2ull * WORDS * 4 && stats.spilled_bytes > 2ull * WORDS * 4 && stats.used < 10000);
 	WELL(plasmid_check(store));
 	WELL(plasmid_spill(store, CAPACITY));
@@ -216,9 +216,6 @@ static void a_write_through_a_view_stays_here(void) {
 	uint32_t turned = *plasmid_write_fault_count(store);
 	values[0] = values[WORDS - 1] = 1;
 	CHECK(values[0] == 1 && values[1] == word_of(6, 1) && *plasmid_write_fault_count(store) == turned + 1);
-	plasmid_write_fault stray;
-	CHECK(plasmid_next_write_fault(store, &stray) == 1 && memcmp(stray.id, ref.id, sizeof ref.id) == 0);
-	CHECK(stray.name_bytes == 3 && memcmp(stray.name, "s/6", 3) == 0);
 	const uint32_t *sealed = lease(store, ref, &again);
 	CHECK(sealed != values && sealed[0] == word_of(6, 0) && sealed[WORDS - 1] == word_of(6, WORDS - 1));
 	release(store, context);

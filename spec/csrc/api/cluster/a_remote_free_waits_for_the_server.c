@@ -30,12 +30,6 @@ static void it_survives_a_rebuild_until_it_is_delivered(void) {
 	CHECK(plasmid_track(store, REF(ref), PLASMID_PEER_PIN_FREE_DELIVERED) == PLASMID_E_FREED && !is_pending(ref));
 }
 
-static void it_is_not_kept_for_an_older_server(void) {
-	store->client->super->free_confirmer++;
-	CHECK(!is_pending(free_remote(2)));
-	store->client->super->free_confirmer--;
-}
-
 static void it_gives_way_in_a_full_table(void) {
 	for (uint32_t i = 0; i < 3 * OBJECTS; i++)
 		free_remote(10 + i);
@@ -48,7 +42,6 @@ int main(void) {
 	WELL(plasmid_open(DIRECTORY, fresh_name(), &options, &store));
 	WELL(plasmid_server(store, PLASMID_SERVER_JOIN));
 	it_survives_a_rebuild_until_it_is_delivered();
-	it_is_not_kept_for_an_older_server();
 	it_gives_way_in_a_full_table();
 	WELL(plasmid_verify(store));
 	WELL(plasmid_close(store));

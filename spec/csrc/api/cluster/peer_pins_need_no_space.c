@@ -83,8 +83,8 @@ static void only_changes_are_reported(void) {
 	int32_t token = plasmid_put_small(store, 8);
 	WELL(token);
 	plasmid_ref next = plasmid_exchange_of(store)->ref;
-	WELL(plasmid_forget(store, (uint32_t)token));
 	WELL(plasmid_free(store, REF(next)));
+	WELL(plasmid_forget(store, (uint32_t)token));
 	CHECK(take_changes(0).rows == 0);
 	uint32_t handle;
 	plasmid_ref remote = promise(store, 1, ELSEWHERE, &handle);

@@ -210,7 +210,7 @@ static void a_structure_contains_objects(void) {
 	int32_t token = plasmid_structure_open(one.store, 6, &structure);
 	WELL(token);
 	CHECK(structure.made == 1);
-	int32_t handle = plasmid_put_small(one.store, 10);
+	int32_t handle = put_evictable(one.store, 10);
 	WELL(handle);
 	plasmid_ref ref = plasmid_exchange_of(one.store)->ref;
 	WELL(plasmid_contain(one.store, (uint32_t)token, 2, REF(ref)));

@@ -83,7 +83,7 @@ static void forgotten_keys_do_not_exceed_it(void) {
 	WELL(plasmid_check(store));
 }
 
-/* ---- a limiter that grows, beside one of release 0.3 ---- */
+/* ---- a limiter that grows, with some uses that lack its shards ---- */
 
 #define MODEL_KEYS 600u
 #define MODEL_LIMIT 20u
@@ -91,9 +91,9 @@ static void forgotten_keys_do_not_exceed_it(void) {
 #define MODEL_STEP_MS 101u
 
 typedef struct scenario {
-	uint32_t keys;     /* the option */
-	uint32_t old_part; /* of 1000 requests, how many are made as by 0.3 */
-	bool is_full;      /* the store has room for only a small shard */
+	uint32_t keys;      /* the option */
+	uint32_t bare_part; /* of 1000 requests, how many are made without the shards */
+	bool is_full;       /* the store has room for only a small shard */
 	bool is_exact;
 } scenario;
 
@@ -117,11 +117,11 @@ static void follow_the_model(const scenario *how, uint32_t overflow, const plasm
 		const uint32_t range = i / 7000 % 2 == 0 ? MODEL_KEYS : 40, key = roll(&state) % (roll(&state) % range + 1);
 		const uint32_t dice = roll(&state) % 100;
 		const uint32_t action = dice == 0 ? PLASMID_LIMIT_RESET : dice < 10 ? PLASMID_LIMIT_PEEK : PLASMID_LIMIT_TAKE;
-		const bool is_old = roll(&state) % 1000 < how->old_part;
+		const bool is_bare = roll(&state) % 1000 < how->bare_part;
 		plasmid_limited limited;
 		now += i % 25000 == 0 ? 2 * MODEL_WINDOW_MS : roll(&state) % 3 == 0;
 		memcpy(plasmid_exchange_of(store)->name, &key, sizeof key);
-		const int32_t r = plasmid_limit_use(store, structure, is_old ? 0 : overflow, action, sizeof key, 1, MODEL_LIMIT,
+		const int32_t r = plasmid_limit_use(store, structure, is_bare ? 0 : overflow, action, sizeof key, 1, MODEL_LIMIT,
 		                                    MODEL_WINDOW_MS, how->keys, (double)now);
 		WELL(r);
 		memcpy(&limited, plasmid_exchange_of(store), sizeof limited);
@@ -137,14 +137,14 @@ static void follow_the_model(const scenario *how, uint32_t overflow, const plasm
 		if (counted)
 			latest[key][totals[key]++ % MODEL_LIMIT] = now;
 	}
-	CHECK(largest > 0 && (how->old_part != 0 || (header->crowded == 0) == how->is_exact));
+	CHECK(largest > 0 && (how->bare_part != 0 || (header->crowded == 0) == how->is_exact));
 	WELL(plasmid_check(store));
 }
 
 static void growth_undercounts_no_key(void) {
 	static const scenario scenarios[] = {
-			{.is_exact = true}, {.keys = MODEL_KEYS, .is_exact = true}, {.keys = 100},     {.old_part = 5},
-			{.old_part = 300},  {.keys = 100, .old_part = 20},          {.is_full = true}, {.is_full = true, .old_part = 5}};
+			{.is_exact = true}, {.keys = MODEL_KEYS, .is_exact = true}, {.keys = 100},     {.bare_part = 5},
+			{.bare_part = 300}, {.keys = 100, .bare_part = 20},         {.is_full = true}, {.is_full = true, .bare_part = 5}};
 	for (size_t i = 0; i < sizeof scenarios / sizeof scenarios[0]; i++) {
 		WELL(plasmid_close(store));
 		WELL(plasmid_destroy(DIRECTORY, name));

@@ -340,7 +340,7 @@ static int32_t do_check(void) {
 }
 
 static int32_t do_trim(void) {
-	return plasmid_trim(store);
+	return trim_store(store);
 }
 
 /* Each ref that is not in the store needs the lock. */
@@ -464,7 +464,7 @@ static void the_last_close_finishes_later(void) {
 	for (uint32_t nth = 1, was_stuck = 1; was_stuck != 0; nth++) {
 		store = spilling_open(&s);
 		client = store->client;
-		uint32_t *lock = &client->super->lock, token = (uint32_t)plasmid_put_small(store, 1000);
+		uint32_t *lock = &client->super->lock, token = (uint32_t)put_evictable(store, 1000);
 		const plasmid_ref ref = plasmid_exchange_of(store)->ref;
 		WELL(plasmid_export(store, REF(ref), PLASMID_EXPORT_OWNED, 0));
 		WELL(plasmid_forget(store, token));

@@ -76,7 +76,7 @@ static void has_a_store(void) {
 		WELL(plasmid_forget(store, item.token));
 		WELL(plasmid_free(store, REF(item.ref)));
 		WELL(plasmid_drain(store));
-		WELL(plasmid_trim(store));
+		WELL(trim_store(store));
 		WELL(plasmid_check(store));
 	}
 	WELL(plasmid_close(store));

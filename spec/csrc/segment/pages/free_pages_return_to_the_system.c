@@ -127,7 +127,7 @@ static void trim_reports_what_it_returns(void) {
 static void a_steady_loop_keeps_its_pages(void) {
 	begin();
 	plasmid_ref last = leave_gap();
-	WELL(plasmid_trim(store));
+	WELL(trim_store(store));
 	for (uint8_t i = 0; i < 24; i++) {
 		if (i == 6) {
 			CHECK(reservations > 0);
@@ -150,7 +150,7 @@ static void a_full_file_system_leaves_the_pages_that_exist(void) {
 	for (int i = 0; i < 3; i++)
 		refs[i] = put(4 * MIB, 3);
 	WELL(plasmid_free(store, REF(small)));
-	WELL(plasmid_trim(store));
+	WELL(trim_store(store));
 	WELL(plasmid_free(store, REF(refs[1])));
 	is_full = true;
 	for (int i = 0; i < 200; i++) /* the best fit for these is the hole */
@@ -170,7 +170,7 @@ static void random_work_loses_no_byte(void) {
 	for (uint32_t step = 0; step < scaled(2000) + 200; step++) {
 		uint32_t i = roll(&state) % 40, dice = roll(&state) % 20;
 		if (dice == 0) {
-			WELL(plasmid_trim(store));
+			WELL(trim_store(store));
 		} else if (dice < 3) {
 			sweep();
 		} else if (refs[i].slot == 0) {

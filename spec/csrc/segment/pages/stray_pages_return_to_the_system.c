@@ -46,10 +46,10 @@ static void put_and_free(uint64_t bytes) {
 static void use_the_heap(void) {
 	const plasmid_ref first = put_zeros(store, 3 * MIB, NULL, 0), last = put_zeros(store, 2 * MIB, NULL, 0);
 	WELL(plasmid_free(store, REF(first)));
-	WELL(plasmid_trim(store));
+	WELL(trim_store(store));
 	put_and_free(3 * MIB - 65536);
 	WELL(plasmid_free(store, REF(last)));
-	WELL(plasmid_trim(store));
+	WELL(trim_store(store));
 }
 
 static void use_the_tables(void) {
@@ -62,7 +62,7 @@ static void use_the_tables(void) {
 	}
 	for (uint32_t i = 0; i < 4200; i++)
 		WELL(plasmid_free(store, REF(refs[i])));
-	WELL(plasmid_trim(store));
+	WELL(trim_store(store));
 }
 
 /* Returns false if the child ran to its end. */
@@ -130,12 +130,12 @@ static void pages_that_a_stale_reader_touched_return(void) {
 	const plasmid_ref first = put_zeros(store, 3 * MIB, NULL, 0);
 	put_zeros(store, 65536, NULL, 0);
 	WELL(plasmid_free(store, REF(first)));
-	WELL(plasmid_trim(store));
+	WELL(trim_store(store));
 	const uint64_t before = allocated(store);
 	for (uint64_t at = 0; at < 2 * MIB; at += PM_PAGE)
 		(void)((const volatile uint8_t *)store->client->heap_peek)[at];
 	CHECK(allocated(store) == before + 2 * MIB);
-	WELL(plasmid_trim(store));
+	WELL(trim_store(store));
 	CHECK(allocated(store) == before);
 	end();
 }

@@ -98,23 +98,21 @@ static void a_replaced_object_moves_down(void) {
 	free_from(0);
 	for (int i = 0; i < 3; i++) {
 		put_zeros(store, 8, "current", PLASMID_ITEM_REPLACE | PLASMID_ITEM_PIN_NAME);
-		WELL(plasmid_trim(store));
+		WELL(trim_store(store));
 	}
 	CHECK(rows() == PM_FIRST_SLOTS);
 	end();
 }
 
 static void preallocated_entries_give_way(void) {
+	static int32_t tokens[COUNT];
 	begin();
 	for (uint32_t round = 0; round < 2; round++) {
-		for (uint32_t i = 0; i < COUNT; i++) {
-			const int32_t token = plasmid_put_small(store, 8);
-			WELL(token);
-			refs[i] = plasmid_exchange_of(store)->ref;
-			WELL(plasmid_forget(store, (uint32_t)token));
-		}
-		free_from(0);
-		WELL(plasmid_trim(store));
+		for (uint32_t i = 0; i < COUNT; i++)
+			WELL(tokens[i] = plasmid_put_small(store, 8));
+		for (uint32_t i = 0; i < COUNT; i++)
+			WELL(plasmid_forget(store, (uint32_t)tokens[i]));
+		WELL(trim_store(store));
 		CHECK(rows() == PM_FIRST_SLOTS);
 	}
 	end();
@@ -126,10 +124,10 @@ static void events_keep_their_slots(void) {
 	WELL(subscription);
 	fill(0);
 	free_from(0);
-	WELL(plasmid_trim(store));
+	WELL(trim_store(store));
 	WELL(plasmid_check(store));
 	WELL(plasmid_unsubscribe(store, (uint32_t)subscription));
-	WELL(plasmid_trim(store));
+	WELL(trim_store(store));
 	CHECK(rows() == PM_FIRST_SLOTS && allocated(store) < empty + MIB + MIB / 16);
 	end();
 }
@@ -141,23 +139,13 @@ static void a_server_learns_of_the_last_removals(void) {
 	fill(0);
 	free_from(0);
 	memset(store->client->super->changed, 0xff, sizeof store->client->super->changed);
-	WELL(plasmid_trim(store));
+	WELL(trim_store(store));
 	do {
 		const int32_t count = plasmid_changes(store, cursor, changes, 256);
 		WELL(count);
 		highest = count > 0 ? changes[count - 1].ref.slot : highest;
 	} while (cursor[0] != 0);
 	CHECK(highest >= COUNT && rows() == PM_FIRST_SLOTS);
-	end();
-}
-
-static void a_client_of_0_3_keeps_the_tables(void) {
-	begin();
-	fill(0);
-	free_from(0);
-	pm_store(&store->client->records[store->client->slot].gc_epoch, 0);
-	WELL(plasmid_trim(store));
-	CHECK(rows() > COUNT);
 	end();
 }
 
@@ -170,7 +158,7 @@ static void *read_on(void *unused) {
 		const int32_t r = peek_name(reader, i);
 		CHECK(r >= 0 || (i >= 100 && is_missing(r)));
 		if (i % 64 == 0)
-			WELL(plasmid_trim(reader));
+			WELL(trim_store(reader));
 	}
 	WELL(plasmid_close(reader));
 	return unused;
@@ -183,7 +171,7 @@ static void tables_shrink_and_grow_under_a_reader(void) {
 	CHECK(pthread_create(&thread, NULL, read_on, NULL) == 0);
 	for (uint32_t round = 0; round < scaled(10); round++) {
 		free_from(100);
-		WELL(plasmid_trim(store));
+		WELL(trim_store(store));
 		fill(100);
 	}
 	pm_store(&is_done, 1);
@@ -221,7 +209,7 @@ static void a_stale_reader_survives_a_full_file_system(void) {
 	open_store();
 	fill(0);
 	free_from(0);
-	WELL(plasmid_trim(store));
+	WELL(trim_store(store));
 	const int file = fill_file_system();
 	const pm_client *client = store->client;
 	/* Like a reader that was descheduled after it had checked the slot against the table's size. */
@@ -266,7 +254,6 @@ int main(void) {
 	preallocated_entries_give_way();
 	events_keep_their_slots();
 	a_server_learns_of_the_last_removals();
-	a_client_of_0_3_keeps_the_tables();
 	tables_shrink_and_grow_under_a_reader();
 	return 0;
 }

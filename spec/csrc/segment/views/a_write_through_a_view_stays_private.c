@@ -147,15 +147,6 @@ static int maker(int heard, int said) {
 	return 0;
 }
 
-static void told(plasmid_store *store) {
-	plasmid_write_fault row;
-	uint32_t count = 0;
-	for (; plasmid_next_write_fault(store, &row) == 1; count++)
-		CHECK(row.name_bytes == 0);
-	printf("%u objects were written to, %u times made private\n", count, *plasmid_write_fault_count(store));
-	CHECK(count == OBJECTS);
-}
-
 int main(void) {
 	int to[2], from[2], status;
 	pthread_t threads[THREADS];
@@ -177,7 +168,7 @@ int main(void) {
 	for (int i = 0; i < THREADS; i++)
 		pthread_join(threads[i], NULL);
 	WELL(plasmid_drain(store));
-	told(store);
+	CHECK(*plasmid_write_fault_count(store) >= OBJECTS);
 	WELL(plasmid_stats_of(store, &stats));
 	CHECK(stats.leases == 0 && private_mappings() == 0);
 	CHECK(write(to[1], "x", 1) == 1);
