@@ -13,8 +13,9 @@ objects need no server. \`plasmid COMMAND --help\` also shows examples.
 - **Exit code:** 0 on success, 1 on failure, and 2 if the command line or the configuration is wrong. After Ctrl-C it is
   130, and partial results are removed. \`watch\`, \`top --live\` and \`serve\` run until Ctrl-C, and then exit with 0.
 - **Times:** \`5\` and \`5s\` are seconds; \`200ms\`, \`2m\` and \`1h\` work too.
-- **Versions:** only \`serve\` upgrades a store that an older version created. \`plasmid --version\` prints the version
-  to stdout, and the store layout and message format to stderr. With \`--json\`, it prints all three to stdout.`;
+- **Versions:** \`serve\` and the commands that change a store [take over](../operate/upgrading.md#upgrade-a-machine) that of an
+  earlier release. Commands that only read fail until then. \`plasmid --version\` prints the version to stdout, and the store
+  layout, sharing number and message format to stderr. With \`--json\`, it prints all four to stdout.`;
 
 /** An option that this many commands share, with the same description, is listed once. */
 const MIN_COMMON = 4;

@@ -12,7 +12,6 @@ const VARIABLES: Readonly<Record<string, string | null>> = {
   PLASMID_STORE: "The store, for commands that name none.",
   PLASMID_CONFIG: "The server's [configuration file](#configuration-file), like `--config`.",
   PLASMID_BACKEND: "`memory` keeps stores inside one process, as on macOS and Windows. Useful for unit tests.",
-  PLASMID_MESSAGE_FORMAT: "The default of the store option `format`.",
   PLASMID_GC: "The default of the option `gc` of stores and caches, also in task workers and in the server.",
   PLASMID_POLLING: "`0` turns the store option `polling` off by default, also for a server's workers.",
   PLASMID_COPY_THREADS: "The default of the store option `copyThreads`.",
@@ -56,8 +55,8 @@ export function configurationPage(entries: readonly DeclaredEntry[]): string {
     table(["variable", "meaning"], variables),
     wrap(`Every option of [\`plasmid serve\`](cli.md#plasmid-serve) is also a variable: \`--spill-from\` is
       \`PLASMID_SPILL_FROM\`, and the store names are \`PLASMID_STORES\`. Separate the items of a list with commas.
-      The server refuses a variable that looks like a misspelling of these. It ignores those that Kubernetes and Docker links
-      define for a service, such as \`PLASMID_CLUSTER_PORT=tcp://10.96.0.7:7420\`.`),
+      A misspelling of a variable, or an invalid value, is an error where the variable would be read. Other names are ignored:
+      an application's own, and those that Kubernetes and Docker links define for a service, such as \`PLASMID_CLUSTER_PORT=tcp://10.96.0.7:7420\`.`),
     "## Configuration file",
     wrap(`\`plasmid serve --config FILE\` reads TOML. The keys are [its options](cli.md#plasmid-serve) without the leading
       dashes, plus \`stores\`. An option that can be repeated takes an array. Unknown keys are errors.`),

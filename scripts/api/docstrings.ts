@@ -10,9 +10,6 @@ export interface Docstring {
   parameters: readonly { name: string; text: string }[];
   /** The code of each `@example`. */
   examples: readonly string[];
-  isDeprecated: boolean;
-  /** The text of `@deprecated`. */
-  deprecation: string;
 }
 
 /** A name that an entry exports, with its declarations in types/. */
@@ -69,8 +66,6 @@ export function docstringOf(nodes: readonly ts.Node[]): Docstring {
     returns: textOf(tagged("returns")[0]),
     parameters: tags.filter(ts.isJSDocParameterTag).map(tag => ({ name: tag.name.getText(), text: textOf(tag) })),
     examples: tagged("example").map(tag => codeOf(textOf(tag))),
-    deprecation: textOf(tagged("deprecated")[0]),
-    isDeprecated: nodes.every(node => ts.getJSDocDeprecatedTag(node) !== undefined),
   };
 }
 

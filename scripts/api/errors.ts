@@ -1,7 +1,8 @@
 import type ts from "typescript-5.9";
+import { WARNINGS } from "../../src/base/warnings.ts";
 import { docstringOf, isError, membersOf, type PublicSymbol, publicSymbols } from "./docstrings.ts";
 import { block, code, page, table } from "./markdown.ts";
-import { basesOf, type DeclaredEntry } from "./reference.ts";
+import { basesOf, type DeclaredEntry, unexportedBaseOf } from "./reference.ts";
 
 const INTRODUCTION = `# Errors
 
@@ -9,7 +10,12 @@ Every error of the package is a \`PlasmidError\`. Test for its class or its \`co
 The exception is a \`TypeError\` or \`RangeError\` for some wrong arguments, as in \`decode("a")\`. Its code is \`ERR_PLASMID_INVALID\`.
 A \`StoreError\` also has the properties \`store\` and \`object\`, where they are known.`;
 
-/** Returns the page that lists all error classes. */
+const WARNINGS_INTRODUCTION = `## Warnings
+
+A warning is about a result that is right, but slow or unusual. It goes to \`process.on("warning")\`, with the name
+\`PlasmidWarning\` and one of these codes. Most are emitted once per process and cause.`;
+
+/** Returns the page that lists all error classes and warnings. */
 export function errorsPage(entries: readonly DeclaredEntry[]): string {
   const groups = entries
     .map(({ entry, declarations }) => ({ entry, errors: publicSymbols(declarations).filter(isError) }))
@@ -23,7 +29,11 @@ export function errorsPage(entries: readonly DeclaredEntry[]): string {
     return [`## ${entry.specifier}`, table(["class", "code", "meaning"], rows)];
   });
   const examples = docstringOf(base.nodes).examples.map(example => block(example));
-  return page("the docstrings", [INTRODUCTION, ...examples, ...sections]);
+  const warnings = table(
+    ["code", "meaning"],
+    Object.entries(WARNINGS).map(([name, meaning]) => [code(name), meaning]),
+  );
+  return page("the docstrings", [INTRODUCTION, ...examples, ...sections, WARNINGS_INTRODUCTION, warnings]);
 }
 
 /** Returns the literal type of the `code` property, which may be inherited. */
@@ -36,7 +46,8 @@ function codeOf({ name, nodes }: PublicSymbol, errors: ReadonlyMap<string, Publi
 }
 
 function meaningOf({ nodes }: PublicSymbol): string {
-  const properties = nodes.flatMap(membersOf).filter(({ name }) => name !== "code");
+  const own = nodes.flatMap(node => [unexportedBaseOf(node) ?? [], node].flat());
+  const properties = own.flatMap(membersOf).filter(({ name }) => name !== "code");
   const list = properties.length === 0 ? "" : ` Properties: ${properties.map(({ name }) => code(name)).join(", ")}.`;
   return docstringOf(nodes).text + list;
 }

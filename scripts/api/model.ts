@@ -119,7 +119,14 @@ class ApiReader {
   #isHiddenBase(node: ts.Node): boolean {
     if (!ts.isExpressionWithTypeArguments(node) || !ts.isClassDeclaration(node.parent.parent)) return false;
     const base = this.#topLevelSymbol(node.expression);
-    return base !== undefined && this.#ownerOf(base) === undefined;
+    if (base === undefined || this.#ownerOf(base) !== undefined) return false;
+    // A class between two public ones is declared without being exported, or its subclass would lose their members.
+    const declaration = base.declarations![0]!;
+    // A constant with a constructor type stands for a class of the runtime, whose members are public.
+    if (!ts.isClassDeclaration(declaration))
+      return !(ts.isVariableDeclaration(declaration) && declaration.type && ts.isConstructorTypeNode(declaration.type));
+    const next = declaration.heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)?.types[0];
+    return next === undefined || this.#topLevelSymbol(next.expression) === undefined || this.#isHiddenBase(next);
   }
 
   /** Resolves a name to a top-level symbol of this package, if it is one. */
@@ -160,6 +167,7 @@ function isHiddenMember(node: ts.Node): boolean {
   if (ts.isConstructorDeclaration(node)) return false;
   const { name } = node;
   if (name !== undefined && ts.isPrivateIdentifier(name)) return true;
-  if (name !== undefined && ts.isComputedPropertyName(name) && !name.getText().startsWith("[Symbol.")) return true;
+  const hasOwnSymbol = name !== undefined && ts.isComputedPropertyName(name) && !name.getText().startsWith("[Symbol.");
+  if (hasOwnSymbol && ts.getJSDocPublicTag(node) === undefined) return true;
   return (ts.getCombinedModifierFlags(node) & (ts.ModifierFlags.Private | ts.ModifierFlags.Protected)) !== 0;
 }

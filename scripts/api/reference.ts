@@ -105,7 +105,7 @@ function setupNote({ name }: Entry, declarations: string): string[] {
 function bodyOf({ name, nodes }: PublicSymbol): string[] {
   const members = nodes.flatMap(membersOf);
   const constructors = constructorsOf(nodes);
-  const methods = members.filter(isMethod).filter(({ nodes }) => !docstringOf(nodes).isDeprecated);
+  const methods = members.filter(isMethod);
   const heading = nodes.some(ts.isClassDeclaration) ? "###" : "####";
   const properties = members.filter(member => !isMethod(member));
   return [
@@ -122,11 +122,24 @@ function bodyOf({ name, nodes }: PublicSymbol): string[] {
   ];
 }
 
-/** Returns the base types of a class or interface. */
+/** Returns the class that a class extends, if that is declared in the same file and is not exported. */
+export function unexportedBaseOf(node: ts.Node): ts.ClassDeclaration | undefined {
+  const clause = ts.isClassDeclaration(node) && node.heritageClauses?.[0];
+  return node
+    .getSourceFile()
+    .statements.filter(ts.isClassDeclaration)
+    .filter(other => !(ts.getCombinedModifierFlags(other) & ts.ModifierFlags.Export))
+    .find(({ name }) => clause && name?.text === clause.types[0]!.getText());
+}
+
+/** Returns the base types of a class or interface. A class that is not exported is replaced by its own base. */
 export function basesOf(node: ts.Node): string[] {
   if (!ts.isClassDeclaration(node) && !ts.isInterfaceDeclaration(node)) return [];
   const clause = node.heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword);
-  return clause?.types.map(type => type.getText()) ?? [];
+  return (clause?.types ?? []).flatMap(type => {
+    const skipped = unexportedBaseOf(node);
+    return skipped === undefined ? type.getText() : basesOf(skipped);
+  });
 }
 
 function inheritanceOf(node: ts.Node): string[] {
@@ -136,7 +149,7 @@ function inheritanceOf(node: ts.Node): string[] {
 
 function describe(doc: Docstring, signatures: readonly ts.Node[]): string[] {
   const parts = signatures.length > 0 ? [block(signatures.map(signatureOf).join("\n"))] : [];
-  parts.push(...paragraphs(doc.isDeprecated ? `Deprecated. ${doc.deprecation}` : doc.text));
+  parts.push(...paragraphs(doc.text));
   if (doc.parameters.length > 0)
     parts.push(doc.parameters.map(({ name, text }) => wrap(`- \`${name}\`: ${text}`)).join("\n"));
   if (doc.returns !== "") parts.push(wrap(`**Returns** ${doc.returns}`));
@@ -149,10 +162,9 @@ export function propertyTable(members: readonly Member[]): string[] {
   const rows = members.map(({ name, nodes }) => {
     const { type, questionToken } = nodes[0] as ts.PropertySignature;
     const doc = docstringOf(nodes);
-    const text = doc.isDeprecated ? `Deprecated. ${doc.deprecation}` : doc.text;
     const throws = doc.throws === "" ? "" : ` Throws ${doc.throws}`;
     const shown = type?.getText().replace(/\/\*\*.*?\*\//gs, "") ?? "unknown";
-    return [code(`${name}${questionToken ? "?" : ""}`), code(shown), text + throws];
+    return [code(`${name}${questionToken ? "?" : ""}`), code(shown), doc.text + throws];
   });
   return [table(["property", "type", "description"], rows)];
 }

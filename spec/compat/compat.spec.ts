@@ -12,13 +12,15 @@ import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { Child, startProcess } from "../store/process.ts";
 import { CACHE, contents } from "./contents.ts";
 import { type Facts, FIRST_RELEASE, RELEASES } from "./releases.ts";
+import { restoreSpill } from "./spill.ts";
 
 cleanUpAfterEach();
 
 describe("messages of all releases", () => {
-  const messages = RELEASES.flatMap(release =>
+  const recorded = RELEASES.flatMap(release =>
     release.has("messages.json") ? release.readJson<Vector[]>("messages") : [],
   );
+  const messages = [...new Map(recorded.map(message => [message.bytes, message])).values()];
 
   for (const message of messages) {
     test(`still decode: ${message.name}`, () => expect(meaning(message)).toEqual(message.value as never));
@@ -63,7 +65,7 @@ function typesOf(message: Uint8Array): number[] {
 
 describe.each(RELEASES.map(release => [release.name, release] as const))("stores of %s", (_, release) => {
   test("a closed store opens with all of its objects, including those on disk", async () => {
-    using _spill = await release.restoreSpill();
+    using _spill = await restoreSpill(release);
     release.restoreStore(directory, "closed");
     const store = freshStore({ capacity: undefined }, "closed");
     const { refs, freed } = release.readJson<Facts>("closed");
@@ -82,7 +84,7 @@ describe.each(RELEASES.map(release => [release.name, release] as const))("stores
   });
 
   test("a store opened with checksums computes them for new and restored objects", async () => {
-    using _spill = await release.restoreSpill();
+    using _spill = await restoreSpill(release);
     release.restoreStore(directory, "closed");
     const store = freshStore({ capacity: undefined, checksum: true }, "closed");
     expect(store.internals.maintenance.checkPayloads(false).verified).toBe(0);
@@ -157,7 +159,7 @@ test("the commands top and fsck refuse a store of the first release without conv
     const args = [process.execPath, join(root, "src", "cli", "main.ts"), command, "killed", "--directory", directory];
     const { exitCode, stderr } = Bun.spawnSync(args, { stderr: "pipe" });
     expect(exitCode).toBe(1);
-    expect(stderr.toString()).toContain('Store "killed" was created by an older version');
+    expect(stderr.toString()).toContain("killed.plasmid belongs to plasmid-store 0.1.");
   }
   expect(readFileSync(file).equals(before)).toBe(true);
   Store.destroy("killed", { directory });

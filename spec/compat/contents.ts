@@ -104,5 +104,8 @@ export const LIMITER = {
   usesOf: (user: number) => 1 + (user % 3),
 } as const;
 
+/** The limiter of the store `app`. */
+export const APP_LIMITER = { limit: 3, window: "1h", keys: 16 } as const;
+
 /** The stack of the recorded dead letter. A real one would have the paths of a machine. */
 export const STACK = "TypeError: no address\n    at send (/app/mail.ts:7:3)";

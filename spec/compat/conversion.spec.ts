@@ -67,7 +67,9 @@ describe.skipIf(!release.runs)("a store of 0.2", () => {
     await child.json();
     const before = readFileSync(fileOf("busy"));
     expect(() => freshStore({}, "busy")).toThrow(VersionError);
-    expect(() => freshStore({}, "busy")).toThrow(new RegExp(`layout 6 and is open in process ${child.pid}.*Stop`));
+    expect(() => freshStore({}, "busy")).toThrow(
+      new RegExp(`is open in process ${child.pid}, which runs plasmid-store 0.2.*stop`),
+    );
     expect(readFileSync(fileOf("busy")).equals(before)).toBe(true);
     child.send(`[store.peek(store.put("more", { name: "y", pin: true })), tried(() => store.check())]`);
     expect(await child.json<unknown>()).toEqual(["more", null]);

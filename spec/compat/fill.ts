@@ -1,10 +1,11 @@
-// Run by make.ts: `bun fill.ts COMMIT CHECKOUT DIRECTORY NAME`. Fills one of the recorded stores with the code of a release, and prints the
+// Run by make.ts: `bun fill.ts CHECKOUT DIRECTORY NAME`. Fills one of the recorded stores with the code of the last release, and prints the
 // facts that the specs need.
-import { existsSync } from "node:fs";
+import { uptime } from "node:os";
 import { join } from "node:path";
 import { BigNumber } from "bignumber.js";
 import { formatOf } from "../../src/codec/wire/header.ts";
 import {
+  APP_LIMITER,
   articleEdits,
   articles,
   CACHE,
@@ -18,10 +19,10 @@ import {
   STACK,
   salesChanges,
 } from "./contents.ts";
-import { type Facts, releaseOf } from "./releases.ts";
+import { type AppFacts, type Facts, LAST_RELEASE as release } from "./releases.ts";
 import { Currency, format, Money, PaymentError } from "./shop/src/money.ts";
 
-const [commit, checkout, directory, name] = process.argv.slice(2) as [string, string, string, string];
+const [checkout, directory, name] = process.argv.slice(2) as [string, string, string];
 const load = (subpath: string): Promise<unknown> => import(join(checkout, "src", subpath, "index.ts"));
 const { Store } = (await load(".")) as typeof import("../../src/index.ts");
 type Store = ReturnType<typeof Store.open>;
@@ -42,18 +43,20 @@ const fillers: Record<string, () => void | Promise<void>> = {
   values: fillValues,
   classes: fillClasses,
   overflow: fillOverflow,
+  overflowing: fillOverflowing,
+  app: fillApp,
+  loaded: fillLoaded,
 };
 await fillers[name]!();
 
 function fillClosed(): void {
-  using store = Store.open(name, { ...small, spill: { folders: releaseOf(commit).spill, fileBytes: "1MiB" } });
+  using store = Store.open(name, { ...small, spill: { directories: release.spill, fileBytes: "1MiB" } });
   const refs: Record<string, string> = {};
   for (const [key, value] of Object.entries(contents())) refs[key] = store.put(value, { name: key }).export();
   printFacts(store, refs);
 }
 
 async function fillKilled(): Promise<void> {
-  // The first release ignores the option, and always has this policy.
   const store = Store.open(name, { ...small, eviction: "lru" });
   printFacts(store, putKilledObjects(store));
   // Refs are dropped first, because the order of use counts only for objects that nobody refers to.
@@ -62,7 +65,7 @@ async function fillKilled(): Promise<void> {
     await Bun.sleep(10);
     store.put(i);
   }
-  for (const key of CACHE) store.refresh(key);
+  for (const key of CACHE) store.touch(key);
   store.put("held by the dead");
   store.allocate(Uint8Array, 50_000, { name: "unfinished" });
   process.kill(process.pid, "SIGKILL");
@@ -128,10 +131,8 @@ async function fillCache(): Promise<void> {
   cache.set("expired", "expired", { ttl: 1 });
   cache.set("untagged", "untagged", { tags: ["deleted"] });
   cache.deleteByTag("deleted");
-  if (releaseOf(commit).isAtLeast("0.3")) {
-    cache.set("expired by tag", "expired by tag", { grace: "3650d", tags: ["expired"] });
-    cache.expireByTag("expired");
-  }
+  cache.set("expired by tag", "expired by tag", { grace: "3650d", tags: ["expired"] });
+  cache.expireByTag("expired");
   cache.set(LONG_KEY, "long");
   cache.namespace("users").set("1", "Ada", { tags: ["a"] });
   cache.namespace("cleared").set("1", "cleared");
@@ -275,10 +276,8 @@ async function fillQueues(): Promise<void> {
 
 async function fillLimits(): Promise<void> {
   const { RateLimiter } = (await load("sync")) as typeof import("../../src/sync/index.ts");
-  // Release 0.4 has the file in the first of these directories.
-  const paths = ["base", "runtime/time"].map(home => join(checkout, "src", home, "fake-time.ts"));
   const { SharedClock } = (await import(
-    paths.find(existsSync)!
+    join(checkout, "src/runtime/time/fake-time.ts")
   )) as typeof import("../../src/runtime/time/fake-time.ts");
   // Uses record the time since boot. The spec sets the same clock.
   SharedClock.prototype.fakeTime = () => LIMITER.time;
@@ -286,8 +285,8 @@ async function fillLimits(): Promise<void> {
   const limiter = new RateLimiter(store, "users", LIMITER.options);
   const initial = limiter.stats().bytes;
   for (let i = 0; i < LIMITER.users; i++) limiter.take(`user ${i}`, LIMITER.usesOf(i));
-  const { bytes, crowded } = limiter.stats();
-  if (bytes === initial || crowded > 0) throw new Error("the limiter has not grown as planned");
+  const { bytes, overflows } = limiter.stats();
+  if (bytes === initial || overflows > 0) throw new Error("the limiter has not grown as planned");
   process.stdout.write(JSON.stringify({ initial, bytes }));
 }
 
@@ -365,7 +364,7 @@ async function fillClasses(): Promise<void> {
 
 /** Two of its three pinned results are larger than the store. Saves a snapshot beside the store. */
 async function fillOverflow(): Promise<void> {
-  process.env.TMPDIR = releaseOf(commit).spill;
+  process.env.TMPDIR = release.spill;
   const { save } = (await load("snapshot")) as typeof import("../../src/snapshot/index.ts");
   const { Pool, task } = (await load("tasks")) as typeof import("../../src/tasks/index.ts");
   const meta = { ...import.meta, path: "/app/tasks.ts" };
@@ -376,6 +375,62 @@ async function fillOverflow(): Promise<void> {
   pool.store.put(results, { name: "results", pin: "name" });
   if (pool.store.stats().spilled !== 2) throw new Error("the results have not overflowed");
   await save(pool.store, join(directory, "overflow.save"));
+}
+
+/** Saves a snapshot beside the store while an unpinned result is in an overflow file. */
+async function fillOverflowing(): Promise<void> {
+  process.env.TMPDIR = release.spill;
+  const { save } = (await load("snapshot")) as typeof import("../../src/snapshot/index.ts");
+  const { Pool, task } = (await load("tasks")) as typeof import("../../src/tasks/index.ts");
+  const meta = { ...import.meta, path: "/app/tasks.ts" };
+  const filled = task(meta, "filled", () => new Uint8Array(9 * 2 ** 20).fill(7), { code: true });
+  await using pool = await Pool.open(name, { capacity: "8MiB", directory, workers: 1, code: true });
+  const { store } = pool;
+  store.put("value", { name: "kept", pin: "name" });
+  using result = filled.submit();
+  await store.wait([result]);
+  // 0.7 copied whatever was in this memory into the header.
+  store.free(store.put(new Uint8Array(30_000).fill(255)));
+  await save(store, join(directory, "overflowing.save"));
+}
+
+/** An application that is killed while it has a store, a cache, a channel, a limiter and a lock in use. */
+async function fillApp(): Promise<void> {
+  const { Cache } = (await load("cache")) as typeof import("../../src/cache/index.ts");
+  const { Channel } = (await load("channel")) as typeof import("../../src/channel/index.ts");
+  const { Counter, Lock, RateLimiter } = (await load("sync")) as typeof import("../../src/sync/index.ts");
+  const store = Store.open(name, { capacity: "4MiB", maxObjects: 512, directory });
+  const ref = store.put(new Float64Array(10_000).fill(2), { name: "a" }).export();
+  const logged = Array.from({ length: 30 }, () => store.put(new Float64Array(12_000).fill(1)).toJSON());
+
+  // See fillCache.
+  Object.getPrototypeOf(store.internals.cachedObjects()).clock = () => performance.now();
+  Cache.open(name, { capacity: "1MiB", directory }).set("a", "written", { ttl: "3650d", tags: ["a"] });
+  const jobs = Channel.open(store, "jobs", { capacity: 4 });
+  await jobs.sendMany([1, 2, 3]);
+  await jobs.end();
+  new Counter(store, "hits").add(2);
+  const { ok } = new RateLimiter(store, "api", APP_LIMITER).take("key", 2);
+  await Bun.write(Bun.stdout, JSON.stringify({ ref, logged, uptimeMs: Math.ceil(1000 * uptime()) } satisfies AppFacts));
+  if (ok && Lock.tryAcquire(store, "lock")) process.kill(process.pid, "SIGKILL");
+}
+
+/** Is killed after it has loaded its snapshot, as after a reboot. A store remembers the file by its absolute path. */
+async function fillLoaded(): Promise<void> {
+  const snapshot = (await load("snapshot")) as typeof import("../../src/snapshot/index.ts");
+  const { Counter } = (await load("sync")) as typeof import("../../src/sync/index.ts");
+  const file = release.loadedFile;
+  const before = Store.open(name, small);
+  before.put("saved", { name: "settings", pin: "name" });
+  new Counter(before, "hits").add(5);
+  await snapshot.save(before, file);
+  before.close();
+  Store.destroy(name, { directory });
+
+  const store = Store.open(name, small);
+  const { loaded } = await snapshot.load(store, file, { once: true });
+  store.put("changed", { name: "settings", pin: "name", replace: true });
+  if (loaded) process.kill(process.pid, "SIGKILL");
 }
 
 function printFacts(store: Store, refs: Record<string, string>): void {

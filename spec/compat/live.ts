@@ -1,10 +1,9 @@
 // Starts servers and applications of a release, or of this version.
-import { writeFileSync } from "node:fs";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ServeProcess } from "../server/serve.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
-import { createProject } from "./run.ts";
 
 const { PLASMID_LIBRARY: _, ...inherited } = process.env;
 
@@ -20,7 +19,8 @@ export interface App extends Disposable {
 /** Creates an application that depends on `checkout`, with these programs by file name. */
 export function createApp(checkout: string, programs: Record<string, string>): App {
   const app = temporaryFolder("app");
-  createProject(app.path, "plasmid-store", checkout);
+  mkdirSync(join(app.path, "node_modules"));
+  symlinkSync(checkout, join(app.path, "node_modules", "plasmid-store"));
   for (const [name, text] of Object.entries(programs)) writeFileSync(join(app.path, name), text);
   return { ...app, command: (program, ...args) => [process.execPath, join(app.path, program), ...args] };
 }
@@ -41,7 +41,7 @@ export async function serve(
 /** Writes a token file into `directory`. Returns the flags that make a server a node. */
 export function clusterFlags(redis: { readonly url: string }, directory: string): string[] {
   const tokens = join(directory, "tokens");
-  writeFileSync(tokens, "write only-known-in-this-test\n", { mode: 0o600 });
+  writeFileSync(tokens, "write only-known-in-this-test\nnode the-secret-of-this-test\n", { mode: 0o600 });
   return ["--cluster", redis.url, "--listen", "127.0.0.1:0", "--token-file", tokens];
 }
 

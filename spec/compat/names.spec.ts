@@ -29,7 +29,7 @@ test("the upgrade guide has a row for each release, with its commit, layout and 
     messageFormat,
   };
   expect(
-    rows.map(([name, commit, packageName, , ...formats]) => [name, commit, packageName, ...formats.map(Number)]),
+    rows.map(([name, commit, packageName, , layout, format]) => [name, commit, packageName, +layout!, +format!]),
   ).toEqual(
     [...RELEASES, current].map(each => [
       each.name,
@@ -39,7 +39,7 @@ test("the upgrade guide has a row for each release, with its commit, layout and 
       each.messageFormat,
     ]),
   );
-  expect(rows.at(-1)![3]).toBe(version);
+  expect([rows.at(-1)![3], rows.at(-1)![6]]).toEqual([version, String(VERSION_INFO.sharing)]);
 });
 
 test("the changelog has a heading for each release, the newest first", () => {

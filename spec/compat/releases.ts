@@ -1,13 +1,22 @@
-import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import protocol from "../../src/tasks/protocol.json" with { type: "json" };
 
 /** The state of a recorded store just before its process exited. */
 export interface Facts {
   /** Exported refs by the names of their objects. */
   readonly refs: Record<string, string>;
   readonly freed: string;
+}
+
+/** The state of the store `app`. */
+export interface AppFacts {
+  /** The exported ref of the object `a`. */
+  readonly ref: string;
+  /** Refs that were only written as JSON. Their objects nearly fill the store. */
+  readonly logged: string[];
+  /** The time of the limiter's uses, which counts from boot. */
+  readonly uptimeMs: number;
 }
 
 interface ReleaseOptions {
@@ -21,7 +30,7 @@ interface ReleaseOptions {
   readonly spill?: string;
 }
 
-/** A released commit and its fixtures, which make.ts and record.ts write. */
+/** A released commit and its fixtures, which make.ts writes. */
 export class Release {
   /** What the manual calls it, such as "0.3". */
   readonly name: string;
@@ -33,9 +42,6 @@ export class Release {
   readonly fixtures: string;
   /** The directory of the recorded spill files: a store finds them by their absolute path. */
   readonly spill: string;
-  /** The directory of the programs that were written against it. */
-  readonly programs: string;
-  readonly surfaceFile: string;
 
   constructor(name: string, { commit, layout, messageFormat, ...options }: ReleaseOptions) {
     this.name = name;
@@ -45,23 +51,16 @@ export class Release {
     this.packageName = options.packageName ?? "plasmid-store";
     this.fixtures = join(import.meta.dir, options.fixtures ?? `released/${commit}`);
     this.spill = options.spill ?? `/tmp/plasmid-released-${commit}/spill`;
-    this.programs = join(import.meta.dir, "programs", commit);
-    this.surfaceFile = join(import.meta.dir, "surface", `${commit}.json`);
   }
 
-  /** Whether its recorded library is for this processor. */
+  /** The path from which the store `loaded` was loaded. It belongs to whoever holds `restoreSpill`. */
+  get loadedFile(): string {
+    return join(dirname(this.spill), "loaded.save");
+  }
+
+  /** Whether its code is recorded, with a library for this processor. */
   get runs(): boolean {
     return this.has(`libplasmid-${process.arch}.so`);
-  }
-
-  /** Whether its processes can share a store with those of this version. */
-  get hasThisLayout(): boolean {
-    return this.layout === protocol.layout;
-  }
-
-  /** Without PLASMID_TEST_LONG, the slow cases that are the same for all releases run only with this one. */
-  get isNewest(): boolean {
-    return this === RELEASES.at(-1);
   }
 
   /** Whether it has the features that came with the release `name`. */
@@ -89,26 +88,11 @@ export class Release {
       writeFile(join(directory, "plasmid.js"), this.read("plasmid.js"));
       return { entry: join(directory, "plasmid.js"), library };
     }
-    this.#unpack("sources", directory);
+    for (const [path, text] of Object.entries(this.readJson<Record<string, string>>("sources"))) {
+      writeFile(join(directory, path), text);
+    }
     symlinkSync(join(root, "node_modules"), join(directory, "node_modules"));
     return { entry: join(directory, "src", "index.ts"), library };
-  }
-
-  /** Adds the release's code for Node.js to a copy that `install` has unpacked. */
-  addNodeCode(directory: string): void {
-    this.#unpack("node", directory);
-  }
-
-  /** Like `install`, but with the core of this version, so that the release's code can share stores with it. */
-  installOnThisCore(directory: string): void {
-    copyFileSync(join(root, "build", "release", "libplasmid.so"), this.install(directory).library);
-    writeFile(
-      join(directory, "src", "tasks", "protocol.json"),
-      JSON.stringify({ version: 1, layout: protocol.layout }),
-    );
-    // This core no longer exports the function. These tests have one pid namespace, in which it returned 0.
-    replaceIn(join(directory, "src", "native", "symbols.ts"), /plasmid_is_elsewhere:\{[^}]*\},/, "");
-    replaceIn(join(directory, "src", "store", "admin", "holders.ts"), /core\.plasmid_is_elsewhere\(at,pid\)/, "0");
   }
 
   /** Copies a recorded store into `directory`, as from a backup. Returns its file. */
@@ -137,12 +121,6 @@ export class Release {
     }
     return { [Symbol.dispose]: () => rmSync(parent, { recursive: true, force: true }) };
   }
-
-  #unpack(fixture: string, directory: string): void {
-    for (const [path, text] of Object.entries(this.readJson<Record<string, string>>(fixture))) {
-      writeFile(join(directory, path), text);
-    }
-  }
 }
 
 /** It has only the store and the codec. The C tests read its fixtures too. */
@@ -155,7 +133,7 @@ export const FIRST_RELEASE = new Release("0.1", {
   spill: "/tmp/plasmid-released/spill",
 });
 
-/** The releases that also have caches, channels, tasks, a server and Python. To add one, list it here and run make.ts and record.ts. */
+/** The releases that also have caches, channels, tasks, a server and Python. To add one, list it here and run make.ts. */
 export const LATER_RELEASES: readonly Release[] = [
   new Release("0.2", { commit: "c123aaf0", layout: 6, messageFormat: 1 }),
   new Release("0.3", { commit: "6ac651d5", layout: 7, messageFormat: 2 }),
@@ -163,9 +141,16 @@ export const LATER_RELEASES: readonly Release[] = [
   new Release("0.5", { commit: "48266a69", layout: 7, messageFormat: 3 }),
   new Release("0.6", { commit: "a25fa322", layout: 7, messageFormat: 3 }),
   new Release("0.7", { commit: "9360dcea", layout: 7, messageFormat: 3 }),
+  new Release("0.8", { commit: "d1599e1c", layout: 7, messageFormat: 3 }),
 ];
 
 export const RELEASES: readonly Release[] = [FIRST_RELEASE, ...LATER_RELEASES];
+
+/**
+ * Its code is recorded too, to test that it and this version refuse each other's stores. So is that of 0.1 and 0.2,
+ * whose layouts are converted. The other releases have only data.
+ */
+export const LAST_RELEASE: Release = RELEASES.at(-1)!;
 
 /** @throws if no release has this name or commit */
 export function releaseOf(given: string | undefined): Release {
@@ -182,8 +167,4 @@ export function fixtureOf(store: string): string {
 function writeFile(path: string, data: Uint8Array | string): void {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   writeFileSync(path, data, { mode: 0o600 });
-}
-
-function replaceIn(file: string, pattern: RegExp, replacement: string): void {
-  writeFileSync(file, readFileSync(file, "utf8").replace(pattern, replacement));
 }

@@ -37,6 +37,7 @@ import {
 import { clusterFlags, serve } from "./live.ts";
 import { fixtureOf, LATER_RELEASES } from "./releases.ts";
 import { Currency, format, Money, PaymentError } from "./shop/src/money.ts";
+import { restoreSpill } from "./spill.ts";
 
 // The caches, channels, counters, limiters, tensors, tables, collections, saved stores and lineage that fill.ts and make.ts recorded.
 
@@ -220,6 +221,21 @@ describe.each(LATER_RELEASES.map(release => [release.name, release] as const))("
     const store = load("structures");
     expect(store.stats().capacity).toBe(1 << 20);
     expectValues(store);
+  });
+
+  test("a saved store has all its objects, with their pins, and an unnamed one goes with its container", () => {
+    const store = load("structures");
+    const rowOf = (wanted: string) => store.objects().find(({ name }) => name === wanted)!;
+    const pins = ["tensor", "table", "outer"].map(rowOf).map(({ pins, pinned }) => [pins, pinned.byName]);
+    expect(pins).toEqual([
+      [2, false],
+      [1, true],
+      [1, false],
+    ]);
+    const large = () => [...store.objects()].filter(({ name, bytes }) => !name && bytes >= 40_000 && bytes < 41_000);
+    expect(large()).toMatchObject([{ pins: 0, contained: 1 }]);
+    store.free("outer");
+    expect(large()).toEqual([]);
   });
 
   if (!release.isAtLeast("0.3")) return;
@@ -408,7 +424,7 @@ describe.each(LATER_RELEASES.map(release => [release.name, release] as const))("
     const limiter = new RateLimiter(store, "users", options);
     const { initial, bytes } = release.readJson<{ initial: number; bytes: number }>("limits");
     expect(bytes).toBeGreaterThan(initial);
-    expect(limiter.stats()).toMatchObject({ bytes, crowded: 0 });
+    expect(limiter.stats()).toMatchObject({ bytes, overflows: 0 });
     const recorded = Array.from({ length: users }, (_, i) => i);
     const miscounted = () => recorded.filter(i => limiter.peek(`user ${i}`).remaining !== options.limit - usesOf(i));
     expect(miscounted()).toEqual([]);
@@ -489,7 +505,7 @@ describe.each(LATER_RELEASES.map(release => [release.name, release] as const))("
   }
 
   test("results that overflowed are read from their files", async () => {
-    using _files = await release.restoreSpill();
+    using _files = await restoreSpill(release);
     expectOverflowedResults(restore("overflow"));
   }, 60_000);
 

@@ -7,7 +7,7 @@ const MAX_DEPTH = 5;
 
 /**
  * What the type declarations offer: types, members, options and their values, fields of results, and error codes. For example
- * `. Store.open(1): OpenOptions`, `. OpenOptions#lifetime = "explicit"` and `. Store#getSync(1)#timeoutMs`. The types are resolved, so moving a
+ * `. Store.open(1): OpenOptions`, `. OpenOptions#lifetime = "explicit"` and `. Store#getSync(1)#timeout`. The types are resolved, so moving a
  * member to a base type changes nothing.
  */
 export function declarationsOf(checkout: string): string[] {

@@ -5,7 +5,7 @@ const BUILT_IN: readonly unknown[] = [Object.prototype, Error.prototype, Functio
 const OF_EVERY_FUNCTION = ["length", "name", "prototype", "arguments", "caller"];
 
 /** The subpaths of a package, such as "." and "./codec", with their files for one export condition. */
-export function subpathsOf(checkout: string, condition: "bun" | "node" | "types"): [subpath: string, file: string][] {
+export function subpathsOf(checkout: string, condition: "bun" | "types"): [subpath: string, file: string][] {
   const { exports } = JSON.parse(readFileSync(join(checkout, "package.json"), "utf8")) as {
     exports: Record<string, string | Record<string, string>>;
   };
@@ -14,20 +14,16 @@ export function subpathsOf(checkout: string, condition: "bun" | "node" | "types"
     .map(([subpath, target]) => [subpath, join(checkout, typeof target === "string" ? target : target[condition]!)]);
 }
 
-/** What exists at run time: `./sync`, `./sync Lock: class`, `./sync Lock.acquire`, `./sync Lock#release`. */
-export async function exportsOf(
-  checkout: string,
-  condition: "bun" | "node" = "bun",
-  load: (subpath: string, file: string) => Promise<object> | object = (_, file) => import(file),
-): Promise<string[]> {
+/** What exists at run time: `./sync`, `./sync Lock`, `./sync Lock.acquire`, `./sync Lock#release`. */
+export async function exportsOf(checkout: string): Promise<string[]> {
   const facts: string[] = [];
-  for (const [subpath, file] of subpathsOf(checkout, condition)) {
+  for (const [subpath, file] of subpathsOf(checkout, "bun")) {
     facts.push(subpath);
     // The preload exports nothing, and importing it would rewrite the modules of this process.
     if (subpath === "./capture") continue;
-    for (const [name, value] of Object.entries(await load(subpath, file))) {
+    for (const [name, value] of Object.entries((await import(file)) as object)) {
       const isClass = typeof value === "function" && /^class\b/.test(Function.prototype.toString.call(value));
-      facts.push(`${subpath} ${name}: ${isClass ? "class" : typeof value}`);
+      facts.push(`${subpath} ${name}`);
       if (!isClass) continue;
       for (const key of keysOf(value)) if (!OF_EVERY_FUNCTION.includes(key)) facts.push(`${subpath} ${name}.${key}`);
       for (const key of keysOf(value.prototype)) if (key !== "constructor") facts.push(`${subpath} ${name}#${key}`);

@@ -1,13 +1,20 @@
-/** The public surface of a checkout, as lists of facts. A later version may add facts, but must keep every recorded one. */
+/** The public surface of a checkout, as lists of facts. A fact about a member starts with the fact about its owner. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { installNode } from "../../../scripts/node/install.ts";
+import { findPython } from "../../../scripts/tools/python.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
-import { python } from "../run.ts";
 import { exportsOf } from "./exports.ts";
 
+/** The surface of the last release. */
+const RECORDED = join(import.meta.dir, "released.json");
+
+/** A switch for debugging the codec, one that a host sets for its own workers, and one for the specs. */
+const INTERNAL_VARIABLES = ["PLASMID_CODEC_DEBUG", "PLASMID_TASK_WORKER", "PLASMID_TEST_TIMEOUTS"];
+
+export const python: string | undefined = findPython("numpy");
+
 export const SECTIONS = {
-  exports: (checkout: string) => exportsOf(checkout),
+  exports: exportsOf,
   declarations: async (checkout: string) => (await import("./declarations.ts")).declarationsOf(checkout),
   errorCodes: (checkout: string) => scanSources(checkout, /"(ERR_PLASMID_\w+)"/g),
   commands: commandsOf,
@@ -19,18 +26,21 @@ export const SECTIONS = {
 } satisfies Record<string, (checkout: string) => Promise<string[]> | string[]>;
 
 export type Section = keyof typeof SECTIONS;
-export type Surface = Partial<Record<Section | "nodeExports", string[]>>;
+type Surface = Record<Section, string[]>;
 
-export function readSurface(file: string): Surface {
-  return JSON.parse(readFileSync(file, "utf8")) as Surface;
+export function recordedSurface(): Surface {
+  return JSON.parse(readFileSync(RECORDED, "utf8")) as Surface;
 }
 
-/** Not in `SECTIONS`, because the checkout needs its bundle for Node.js. */
-export async function nodeExportsOf(checkout: string): Promise<string[]> {
-  const command = [await installNode(), join(import.meta.dir, "node.ts"), checkout];
-  const { success, stdout, stderr } = Bun.spawnSync(command);
-  if (!success) throw new Error(stderr.toString());
-  return JSON.parse(stdout.toString()) as string[];
+export async function recordSurface(checkout: string): Promise<void> {
+  const surface = {} as Surface;
+  for (const section of Object.keys(SECTIONS) as Section[]) {
+    surface[section] = [...new Set(await SECTIONS[section](checkout))].sort();
+  }
+  // Classes also have internal members, which the declarations omit.
+  surface.exports = surface.exports.filter(fact => !fact.includes(" ") || surface.declarations.includes(fact));
+  surface.environment = surface.environment.filter(name => !INTERNAL_VARIABLES.includes(name));
+  await Bun.write(RECORDED, `${JSON.stringify(surface, null, 1)}\n`);
 }
 
 function load<Module>(checkout: string, path: string): Promise<Module> {
@@ -70,12 +80,13 @@ async function routesOf(checkout: string): Promise<string[]> {
   const { ROUTES } = await load<typeof import("../../../src/server/server.ts")>(checkout, "server/server.ts");
   return ROUTES.flatMap(({ method, path, access, query = [], accepts = [], gives = ["application/json"], answers }) =>
     [
+      "",
       `access ${access ?? "public"}`,
       ...query.map(({ name }) => `?${name}`),
       ...accepts.map(type => `accepts ${type}`),
       ...gives.map(type => `returns ${type}`),
       ...Object.keys(answers).map(status => `status ${status}`),
-    ].map(fact => `${method} ${path} ${fact}`),
+    ].map(fact => `${method} ${path} ${fact}`.trim()),
   );
 }
 
@@ -113,18 +124,15 @@ async function metricsOf(checkout: string): Promise<string[]> {
   const state = zeros({ config: zeros({ resources: {} }), workers: new Map(), jobs: new Map() });
   const scheduler = { state, backlog: zeros({ owners: () => [] }) };
   const progress = { waiting: 0, running: 0, done: 0, failed: 0 };
-  // Up to 0.3, the metrics read only `report`.
-  const host = { report: zeros({ actors: [] }), progress, actors: [], scheduler };
+  const host = { progress, actors: [], scheduler };
   const context = {
     housekeeping: { list: async () => Buffer.from(JSON.stringify(activity)) },
     startedMs: 0,
     stores: { stats: () => [["main", zeros()]], inspect: () => new Map() },
     tasks: { hosts: new Map([["main", host]]) },
     node: zeros({
-      // Up to 0.3, the metrics read `fetches` and `traffic` directly.
-      fetches: zeros(),
-      traffic: zeros({ total: zeros() }),
       fetcher: { stats: zeros() },
+      traffic: { total: zeros() },
       directory: zeros(),
       exported: zeros(),
       nodes: () => [],
@@ -133,12 +141,14 @@ async function metricsOf(checkout: string): Promise<string[]> {
   const text = await metricsText(context as unknown as ServerContext);
   // The values of these labels change with every release.
   const stable = text.replace(/^plasmid_build_info\{.*/m, line => line.replaceAll(/="[^"]*"/g, ""));
-  return [...stable.matchAll(/^# TYPE (.*)|^(\w+\{.*\})/gm)].map(([, type, series]) => type ?? series!);
+  const types = [...stable.matchAll(/^# TYPE (\w+) (.*)/gm)].flatMap(([, name, type]) => [name!, `${name} ${type}`]);
+  return [...types, ...stable.match(/^\w+\{.*\}/gm)!];
 }
 
 async function settingsOf(checkout: string): Promise<string[]> {
   const list = await load<typeof import("../../../src/server/settings/list.ts")>(checkout, "server/settings/list.ts");
   return list.SETTINGS.flatMap(setting => [
+    setting.name,
     `${setting.name}: ${setting.kind}`,
     `${setting.name} from ${list.variableOf(setting)}`,
     ...(setting.reloads ? [`${setting.name} reloads`] : []),
@@ -147,7 +157,7 @@ async function settingsOf(checkout: string): Promise<string[]> {
 
 function pythonOf(checkout: string): string[] {
   const env = { ...process.env, PYTHONPATH: join(checkout, "python") };
-  const { success, stdout, stderr } = Bun.spawnSync([python()!, "-B", join(import.meta.dir, "python.py")], { env });
+  const { success, stdout, stderr } = Bun.spawnSync([python!, "-B", join(import.meta.dir, "python.py")], { env });
   if (!success) throw new Error(stderr.toString());
   return stdout.toString().trim().split("\n");
 }
