@@ -87,9 +87,10 @@ export declare class Cache<T = unknown> implements Disposable {
   /**
    * Atomically replaces a value with the result of `change`, and returns that. `change` gets the value if it is fresh,
    * and otherwise undefined. It runs again if the value changes or expires meanwhile. A fresh value keeps its expiry,
-   * `grace` and tags, unless options replace them. If there is no space, the key is left without a value.
+   * `grace` and tags, unless options replace them.
    *
-   * @throws the error of `change`; as `set`; TimedOutError as for `store.update`.
+   * @throws as `set` and `store.update`, also if there is no space for the new value; DecodeError if this process
+   * cannot decode the old one. The value is then unchanged.
    * @example `cache.update("/users", (page = "") => page + "<li>Ada</li>");`
    */
   update(key: string, change: (old: T | undefined) => T, options?: SetOptions<T>): T;
@@ -103,7 +104,7 @@ export declare class Cache<T = unknown> implements Disposable {
    * @example `const page = await cache.getOrSet("/groups", async ({ signal }) => render(), { ttl: "30s" });`
    */
   getOrSet<F, C>(
-    this: [C] extends [Cache<any> & Record<string, any>] ? C : any,
+    this: C,
     key: string,
     compute: ((context: ComputeContext<T>) => T | Promise<T>) & F,
     options?: GetOrSetOptions<T & NoInfer<InferredValue<C, F>>>,
@@ -196,9 +197,6 @@ export interface CacheCounters {
   errors: number;
 }
 
-/** @deprecated Use `CacheCounters`. */
-export type CacheFigures = CacheCounters;
-
 /** The settings of a cache. Options of `getOrSet` and `set` that are given here become their defaults. */
 export interface CacheOptions<T = unknown>
   extends Omit<GetOrSetOptions<T>, "signal" | "tags">,
@@ -210,6 +208,8 @@ export interface CacheOptions<T = unknown>
   capacity?: Size;
   /** The maximum number of entries, as for `Store.open`. Raise it for small values. Default: capacity / 256. */
   maxObjects?: number;
+  /** The maximum number of processes that have the cache open. Default: as for `Store.open`. */
+  maxClients?: number;
   /** The directory of the store. Default: as for `Store.open`. */
   directory?: string;
   /**
@@ -285,18 +285,16 @@ export interface GetOrSetOptions<T = unknown> extends SetOptions<T> {
 }
 
 /** What the function `F` computes, if the cache `C` has no type argument. Otherwise `unknown`. */
-export type InferredValue<C, F> = ([C, F] extends [
+export type InferredValue<C, F> = [C, F] extends [
   {
     get(key: string): infer T;
   },
   (...args: never) => infer R,
 ]
   ? unknown extends T
-    ? [Awaited<R>] extends [never]
-      ? [unknown]
-      : [Awaited<R>]
-    : [unknown]
-  : [unknown])[0];
+    ? Awaited<R> | IfNever<Awaited<R>>
+    : unknown
+  : unknown;
 
 /** The maximum random reduction of a value's ttl: a fraction from 0 to 1, or a duration string. */
 export type Jitter = number | `${number}${"ms" | "s" | "m" | "h" | "d"}`;
@@ -321,5 +319,11 @@ export interface SetOptions<T = unknown> {
 
 /** Computes a value's ttl when the value is stored. A negative duration counts as 0. */
 export type TtlFunction<T> = (value: T, key: string) => Duration;
+
+/**
+ * A function that always throws says nothing about the value, which another caller may have stored. With `unknown`, the
+ * result of a generic function would not be assignable to its type parameter.
+ */
+type IfNever<V> = [V] extends [never] ? any : never;
 
 export {};

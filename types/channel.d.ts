@@ -27,10 +27,10 @@ export declare class Channel<T = unknown> implements AsyncIterable<T>, Disposabl
   private constructor();
   /**
    * Opens the channel with this name, creating it if necessary. It stays in the store until `destroy`. An existing
-   * channel adopts the options that nobody has chosen yet, or warns if it cannot.
+   * channel adopts the options that nobody has chosen yet.
    *
-   * @throws ChannelOptionsError if different options were chosen for it; InvalidArgumentError, BadNameError,
-   * StoreFullError.
+   * @throws ChannelOptionsError if different options were chosen for it, or it cannot adopt them; InvalidArgumentError,
+   * BadNameError, StoreFullError.
    * @example `using frames = Channel.open<Float32Array>(store, "frames", { mode: "fanout", overflow: "drop-oldest" });`
    */
   static open<T = unknown>(store: Store, name: string, options?: ChannelOptions): Channel<T>;
@@ -88,8 +88,9 @@ export declare class Channel<T = unknown> implements AsyncIterable<T>, Disposabl
   /**
    * Receives messages, removing each as it is yielded. Unread messages stay in the channel when the loop exits.
    *
-   * @throws (rejects) DecodeError at the first delivery of a message that this process can't decode. In a queue, that
-   * message stays, and later loops skip it unless they can decode it.
+   * @throws (rejects) DecodeError for a message that this process can't decode. In a queue, that message has moved to
+   * the channel `NAME-undecodable`, and the next loop continues after it. ChannelFullError if it had to stay, because
+   * that channel has no room. ObjectLostError, like DecodeError, for a collection that has lost a part.
    */
   [Symbol.asyncIterator](): AsyncIterableIterator<T, undefined> & AsyncDisposable;
   /**
@@ -139,7 +140,7 @@ export declare class Channel<T = unknown> implements AsyncIterable<T>, Disposabl
   purge(): number;
   /**
    * Stops this object's receive loops and rejects its waiting sends. An `end` queued after those sends still takes
-   * effect. The channel stays in the store.
+   * effect. The running jobs of `each` finish, as after `stop`. The channel stays in the store.
    *
    * @example `jobs.close();`
    */
@@ -156,7 +157,10 @@ export declare class ChannelEndedError extends StoreError {
   constructor(what: string, context?: FailureContext);
 }
 
-/** The channel is full and `send` cannot wait any longer, or the channel has reached its limit of receivers. */
+/**
+ * The channel is full and `send` cannot wait any longer, the channel has reached its limit of receivers, or
+ * `NAME-undecodable` has no room for a message that a loop cannot decode.
+ */
 export declare class ChannelFullError extends StoreError {
   readonly code: "ERR_PLASMID_CHANNEL_FULL";
   constructor(what: string, context?: FailureContext, advice?: string);
@@ -199,7 +203,7 @@ export interface ChannelOptions {
 }
 
 /**
- * Different options were already chosen for the channel. Open it without options to accept them.
+ * Different options were already chosen for the channel, or it cannot adopt these. Open it without options to accept them.
  *
  * @example
  * ```ts
@@ -209,7 +213,7 @@ export interface ChannelOptions {
  */
 export declare class ChannelOptionsError extends StoreError {
   readonly code: "ERR_PLASMID_CHANNEL_OPTIONS";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /** The promise that `each` returns. It resolves when the channel has ended, or the loop has been stopped. */
@@ -296,7 +300,7 @@ export declare class Job<T = unknown> implements Disposable {
   get signal(): AbortSignal;
   /**
    * Acknowledges the message. Returns false and changes nothing if the job no longer holds it: it was already settled,
-   * its `leaseTimeout` has expired, or its loop or channel was closed.
+   * its `leaseTimeout` has expired, or its `leased` loop or its store was closed.
    *
    * @example `for await (const job of jobs.leased()) job.done();`
    */
@@ -396,8 +400,6 @@ export interface StopOptions {
    * their messages return to the channel as failed attempts. Default: no limit.
    */
   timeout?: Duration;
-  /** @deprecated Use `timeout`. */
-  timeoutMs?: Duration;
 }
 
 /**

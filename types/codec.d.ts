@@ -98,8 +98,6 @@ export interface DecoderOptions extends ResolveOptions {
    * message.
    */
   maxWork?: Duration;
-  /** @deprecated Use `maxWork`. */
-  maxWorkMs?: Duration;
   /**
    * Evaluates the source text of functions and classes in the message. This runs arbitrary code, so enable it only for
    * trusted senders. Default: false, which rejects such messages.
@@ -176,8 +174,6 @@ export declare class Encoder {
   buffers: Uint8Array[];
   /** The references in the last value, which the decoder needs. Valid until the next call. */
   references: object[];
-  /** The newest format that messages may have. */
-  format: MessageFormat;
   /** Whether shared objects and cycles are preserved. */
   identity: boolean;
   /** Whether store refs are accepted. */
@@ -245,11 +241,6 @@ export interface EncoderOptions {
   plainErrors?: boolean;
   /** Receives the value's SharedArrayBuffers, for a decoder in the same process. Default: none, which rejects them. */
   shared?: SharedArrayBuffer[];
-  /**
-   * The newest message format to write. Format 1 is larger and slower, but every release can read it. A message
-   * that gains nothing from format 2 has format 1 anyway. Default: 2.
-   */
-  format?: MessageFormat;
   /**
    * Preserves shared objects and cycles. With false, encoding is faster, but an object that occurs twice is written
    * twice, and a cycle is rejected. Functions and ArrayBuffers always keep their identity. Default: true.
@@ -350,9 +341,6 @@ export interface InspectOptions {
   } | null;
 }
 
-/** A version of the message format. */
-export type MessageFormat = 1 | 2;
-
 /** The name of a class or function in messages: its registered name, or its name among the exports of a module. */
 export interface Name {
   readonly name: string;
@@ -443,8 +431,6 @@ export interface Serializability {
   readonly failures: readonly FailTuple[];
   /** The parts that can be encoded only with `code: true`, or after `register`. */
   readonly needsCode: readonly FailTuple[];
-  /** The parts that are encoded with a warning, because they may not work in the reader. */
-  readonly losses: readonly FailTuple[];
 }
 
 /**
@@ -584,8 +570,9 @@ export declare function register<T extends Callable>(name: string, value: T): T;
 export declare function registerModule(specifier: string, namespace: object): void;
 
 /**
- * Sets the serializer of a class and its subclasses for this process. A second call replaces the first. A subclass can
- * have its own serializer or reduce method.
+ * Sets the serializer of a class and its subclasses for this process. A second call replaces the first. An instance of
+ * a subclass is refused if `deserialize` would return another class. A subclass can have its own serializer or reduce
+ * method.
  *
  * The class must have the same name in the decoding process. That is its name from `register` if it has one, otherwise
  * `serializer.name`, otherwise the class's own name.

@@ -5,7 +5,7 @@ declare global {
   interface AbortSignal {}
 }
 
-import type { Callable, MessageFormat, Name } from "./codec.js";
+import type { Callable, Name } from "./codec.js";
 
 export {
   DecodeError,
@@ -58,7 +58,7 @@ export declare class BadNameError extends StoreError {
   constructor(what: string, context?: FailureContext, advice?: string);
 }
 
-/** The file is not a valid store, or its owner, mode or directory is unsafe. Remove it if it does not belong there. */
+/** The file is not a valid store, or its owner, mode or directory is unsafe. Only its owner can use a store. */
 export declare class BadSegmentError extends StoreError {
   readonly code: "ERR_PLASMID_BAD_SEGMENT";
   constructor(what: string, context?: FailureContext, advice?: string);
@@ -84,7 +84,7 @@ export interface CheckOptions {
   payloads?: boolean;
 }
 
-/** The store has reached its client limit. Close it in another process, or create it with a larger `maxClients`. */
+/** The store has reached its client limit. Close it in another process, or create it anew with a larger `maxClients`. */
 export declare class ClientsFullError extends StoreError {
   readonly code: "ERR_PLASMID_CLIENTS_FULL";
   constructor(what: string, context?: FailureContext, advice?: string);
@@ -99,8 +99,9 @@ export declare class CorruptError extends StoreError {
 }
 
 /**
- * The latest value of a name, for frequent readers such as request handlers. A version is decoded at its first read and shared by
- * all readers, so don't modify it. Older versions are released once no views of them remain, or after `retireAfter`. It
+ * The latest value of a name, for frequent readers such as request handlers. A version is decoded at its first read, and
+ * is deeply frozen because all readers share it. Its typed arrays and instances of classes are shared too, but not
+ * frozen. Older versions are released once no views of them remain, or after `retireAfter`. It
  * tracks the name until it is collected or the store closes, and does not keep the process alive.
  *
  * @example
@@ -281,8 +282,6 @@ export type Duration = number | string;
 export interface ExportOptions {
   /** The pin expires after this many milliseconds, or after a time like `"1m"`. Default: no limit. */
   ttl?: Duration;
-  /** @deprecated Use `ttl`. */
-  ttlMs?: Duration;
   /**
    * `"process"`: the pin is released when this process exits, dies or closes the store. Default: it outlives the
    * process.
@@ -422,18 +421,16 @@ export declare class InvalidArgumentError extends StoreError {
 }
 
 /**
- * An object's value, with views that are detached on `release` or at the end of a `using` block. Use after release
- * therefore fails instead of reading unrelated bytes. A lease never shares its views with other reads.
+ * A read whose end you choose. On Bun, `use` detaches the value's views and frees their memory immediately.
  *
- * Native code (sharp, bun:ffi) may still be reading a detached view, so its memory is only reused after the view is
- * garbage collected. `use` frees the memory immediately.
- *
- * Node.js releases only collections in this way. There, arrays stay valid until they are garbage collected.
+ * `release`, or the end of a `using` block, frees only the memory of collections, which then throw when used. Arrays
+ * stay valid until they are garbage collected, because I/O or native code may still be reading them. On Node.js, that
+ * also holds for `use`.
  *
  * @example
  * ```ts
  * using lease = store.lease(ref);
- * console.log(lease.value.rows[0]); // the rows are detached at the end of the block
+ * console.log(lease.value.rows[0]);
  * ```
  */
 export declare class Lease<T = unknown> implements Disposable {
@@ -456,8 +453,8 @@ export declare class Lease<T = unknown> implements Disposable {
   use<R>(work: (value: T) => PromiseLike<R>): Promise<R>;
   use<R>(work: (value: T) => R): R;
   /**
-   * Releases the lease; releasing twice is a no-op. A view with I/O in flight can't be detached: it remains valid and
-   * retains the object until it is collected.
+   * Releases the lease; releasing twice is a no-op. Arrays from `value` remain valid, and retain the object until they
+   * are collected.
    *
    * @example
    * ```ts
@@ -600,16 +597,12 @@ export interface ObjectInfo {
   extent: number;
   /** Creation time, to the second. */
   createdAt: Date;
-  /** @deprecated Use `createdAt`. */
-  made: Date;
   /** Number of pins. */
   pins: number;
   /** `permanent`: a pin lasts until `unpin` or `free`. `byName`: a pin lasts as long as the name. Other pins expire. */
   pinned: {
     permanent: boolean;
     byName: boolean;
-    /** @deprecated Use `permanent`. */
-    forGood: boolean;
   };
   /** Number of sealed objects that contain this one. */
   contained: number;
@@ -629,19 +622,13 @@ export interface ObjectInfo {
     hasRefs: boolean;
     isCreator: boolean;
   };
-  /** @deprecated Use `thisProcess`. */
-  mine: {
-    leased: boolean;
-    handled: boolean;
-    made: boolean;
-  };
   /** The source line that created the object, if this Store recorded it with `callSites`. */
   site: string | undefined;
 }
 
 /**
- * The object is not in the store: it was evicted or aborted, or it never existed. Put it again, and retain it with a
- * ref or a pin.
+ * The object is not in the store: nothing held it, it was aborted, or it never existed. Keep its ref, give it a name, or
+ * pass on the string of `ref.export()`.
  *
  * @example
  * ```ts
@@ -667,7 +654,7 @@ export declare class ObjectNotFoundError extends StoreError {
 }
 
 /**
- * A reference that always identifies the same object. The object is not evicted while a ref bound to a store is alive.
+ * A reference that always identifies the same object. The object stays while a ref bound to a store is alive.
  * A stored value that contains a ref keeps that object alive too. `export()` turns a ref into a string for another
  * process. `using` releases the ref at the end of the block.
  *
@@ -679,8 +666,8 @@ export declare class ObjectNotFoundError extends StoreError {
  */
 export declare class ObjectRef<T = unknown> implements Disposable {
   #private;
-  /** @deprecated Always undefined: it only carries the value's type. Read the value with `await store.get(ref)`. */
-  readonly value?: T;
+  /** Only carries the type of the value, which `await store.get(ref)` returns. @public */
+  readonly [VALUE]?: T;
   /** @internal */
   constructor(internal: never);
   /**
@@ -701,11 +688,8 @@ export declare class ObjectRef<T = unknown> implements Disposable {
    */
   export(options?: ExportOptions): string;
   /**
-   * Returns the ref string for JSON. All `toJSON` calls in a process share one pin per object. After the process exits
-   * or closes the store, the object stays until nothing else can be evicted or spilled. Use `export` for a string that
-   * is guaranteed to stay valid.
+   * Returns the string of `toString`, which does not pin the object. Use `export` for a string that stays valid.
    *
-   * @throws the errors of `export`.
    * @example `const json = JSON.stringify({ features: ref });`
    */
   toJSON(): string;
@@ -733,7 +717,7 @@ export declare class ObjectRef<T = unknown> implements Disposable {
    * ```ts
    * {
    *   using ref = store.put(rows, { name: "rows", replace: true });
-   * } // only the name refers to the object now
+   * } // only the name holds the object now
    * ```
    */
   [Symbol.dispose](): void;
@@ -742,8 +726,8 @@ export declare class ObjectRef<T = unknown> implements Disposable {
 
 /**
  * Options for `Store.open`. `capacity`, `maxObjects`, `maxClients`, `lifetime`, `eviction` and `spill` belong to the
- * store: each is set by the first process that states it, even if the store already exists. Stating another `capacity`
- * or `spill` after that throws. Any other of these options that does not apply causes a warning.
+ * store: each is set by the first process that states it, even if the store already exists. Stating another `capacity`,
+ * `lifetime` or `spill` after that throws. Any other of these options that does not apply causes a warning.
  */
 export interface OpenOptions {
   /**
@@ -767,8 +751,8 @@ export interface OpenOptions {
   /** `"explicit"` (default): until `Store.destroy`. `"last-close"`: until its last process closes it or exits. */
   lifetime?: "explicit" | "last-close";
   /**
-   * Eviction policy for unreferenced objects. `"sieve"` (default) approximates LRU, and reads take no lock. `"lru"` is
-   * exact, but every read of an unreferenced object takes the store's lock, which scales poorly across processes.
+   * Eviction policy for objects with `pin: false`. `"sieve"` (default) approximates LRU, and reads take no lock. `"lru"`
+   * is exact, but every read of an evictable object takes the store's lock, which scales poorly across processes.
    */
   eviction?: "sieve" | "lru";
   /**
@@ -777,20 +761,18 @@ export interface OpenOptions {
    * makes progress does not count. Releasing a ref or a view is postponed until the lock is free, instead of waiting.
    */
   lockTimeout?: Duration;
-  /** @deprecated Use `lockTimeout`. */
-  lockTimeoutMs?: Duration;
   /**
    * How long a synchronous put may block for space, in milliseconds or as a string like `"1s"`. Default: 100, or up to
    * 3,000 while other processes garbage collect old versions or dropped refs. With 0, a put never waits for them,
    * even to reuse their pages.
    */
   fullTimeout?: Duration;
-  /** @deprecated Use `fullTimeout`. */
-  fullTimeoutMs?: Duration;
   /**
-   * When this Store may force a garbage collection, which pauses the thread. `"auto"`: when a writer waits for space, or
-   * old versions take a lot of memory. `"on-pressure"`: only when a writer waits. `"never"`: a put may fail although
-   * only garbage is in its way. Default: `PLASMID_GC`, or `"auto"`.
+   * When this Store may force a garbage collection, which pauses the thread. `"on-pressure"`: when a call waits for
+   * space, or for an idle actor's resources. `"auto"`: also when garbage takes a lot of memory, and to find dropped
+   * actors and streams. `"never"`: a put may fail although only garbage is in its way. But once the Store has retired
+   * arrays (`retireAfter`) or, on Node.js, ended a draft or a lease of arrays, even `"never"` collects when a call waits
+   * for space, because nothing else releases them. Default: `PLASMID_GC`, or `"auto"`.
    */
   gc?: "auto" | "on-pressure" | "never";
   /**
@@ -800,8 +782,8 @@ export interface OpenOptions {
   polling?: boolean;
   /**
    * Maximum total size of this process's objects, in bytes or as a string like `"256MiB"`. A put that exceeds it first
-   * evicts this process's unreferenced objects, then throws StoreFullError. Default: none. Set by the first Store that
-   * a process opens on the store.
+   * evicts this process's objects with `pin: false`, then throws StoreFullError. Default: none. Set by the first Store
+   * that a process opens on the store.
    */
   quota?: Size;
   /**
@@ -835,20 +817,14 @@ export interface OpenOptions {
    */
   identity?: boolean;
   /**
-   * The newest message format that this Store writes. Lower it only for readers of older releases, as "Upgrading" in
-   * the manual describes. Versions of a collection share their bytes only in format 3.
-   * Default: `PLASMID_MESSAGE_FORMAT`, or 3.
-   */
-  format?: StoredFormat;
-  /**
    * Records the source line that created each of this Store's last 65,536 objects, for `objects()` and `usage()`. Adds
    * a few microseconds to each put. Default: false.
    */
   callSites?: boolean;
   /**
-   * What happens on a write through a view. `"copy"` (default): the process gets a warning and private pages, so only
-   * it sees the write. `"trap"`: the process is terminated with a message naming the object. Once set, `"trap"` applies
-   * to every Store that this process has open on the store.
+   * What happens on a write through a view. `"copy"` (default): that read gets private pages, so no other sees the
+   * write. `"trap"`: the process is terminated with a message naming the object. Once set, `"trap"` applies to every
+   * Store that this process has open on the store.
    */
   readonly?: "copy" | "trap";
   /**
@@ -870,7 +846,10 @@ export interface OpenOptions {
   checksum?: boolean;
   /** Throws StoreNotFoundError instead of creating the store. Default: false. */
   mustExist?: boolean;
-  /** Converts a store in an older format if no process has it open. If false, throws VersionError. Default: true. */
+  /**
+   * Takes over the store of an earlier release if no process has it open, after which that release cannot open it. If
+   * false, throws VersionError instead. Default: true.
+   */
   convert?: boolean;
 }
 
@@ -922,9 +901,22 @@ export interface ProcessId {
 }
 
 /**
+ * The option of `putAsync` for clusters.
+ *
+ * @example `const options: PublishOptions = { anywhere: true };`
+ */
+export interface PublishOptions {
+  /**
+   * Publishes the name cluster-wide, so that `get(name, { anywhere: true })` finds it on every node. Requires a store
+   * from `connect` in `plasmid-store/cluster`, or from `Pool.connect`. Default: false.
+   */
+  anywhere?: boolean;
+}
+
+/**
  * Options for storing an object.
  *
- * @example `store.put(rows, { name: "rows", replace: true, pin: "name" });`
+ * @example `store.put(rows, { name: "rows", replace: true });`
  */
 export interface PutOptions {
   /** Binds the object to this name: any string of 1 to 512 UTF-8 bytes except a ref string. Default: no name. */
@@ -935,15 +927,11 @@ export interface PutOptions {
    */
   replace?: boolean;
   /**
-   * `true` pins the object until `unpin` or `free`, even after all processes exit. `"name"` pins it for as long as the
-   * name is bound to it; a replacement does not inherit the pin. Default: false.
+   * By default, a named object stays until it is freed or its name is bound to another (`"name"`), and an unnamed one
+   * while a ref, view, pin or container holds it. `false`: it stays after that too, but a full store evicts it. `true`:
+   * it stays until `unpin` or `free`, even if it is replaced.
    */
   pin?: boolean | "name";
-  /**
-   * Publishes the name cluster-wide, so that `get(name, { anywhere: true })` finds it on every node. Requires a store
-   * from `connect` in `plasmid-store/cluster`, or from `Pool.connect`. Default: false.
-   */
-  anywhere?: boolean;
   /**
    * Preserves shared objects and cycles. With false, the put is faster, but an object that occurs twice is stored twice,
    * and a cycle throws EncodeError. Default: the option of `Store.open`, which is true by default.
@@ -979,8 +967,6 @@ export declare class SpillError extends StoreError {
 export interface SpillOptions {
   /** One to eight absolute paths of at most 255 bytes; no default. The store creates a private subdirectory in each. */
   directories?: string | readonly string[];
-  /** @deprecated Use `directories`. This alias remains supported. */
-  folders?: string | readonly string[];
   /** Maximum total size of the spill files, in bytes or as a string. 1/16 is reserved for compaction. Default: none. */
   limit?: Size;
   /**
@@ -1096,14 +1082,15 @@ export declare class Store implements Disposable {
    * @throws (rejects) as `put`; AbortedError.
    * @example `const ref = await store.putAsync(rows, { timeout: 1000 });`
    */
-  putAsync<T>(value: T, options?: PutOptions & WaitOptions): Promise<ObjectRef<T>>;
+  putAsync<T>(value: T, options?: PutOptions & PublishOptions & WaitOptions): Promise<ObjectRef<T>>;
   /**
    * Atomically replaces the value of a name with the result of `change`, and returns the stored value. `change` gets
    * the current value, or undefined if the name is unbound. It runs again if another writer got there first, so it
-   * should have no side effects. If it throws, nothing changes. The name keeps its pin.
+   * should have no side effects. If it throws, nothing changes.
    *
-   * @throws the error of `change`; as `put` and `peek`; TimedOutError if plain puts keep conflicting for 3 seconds.
-   * @example `const visits = store.update<number>("visits", (count = 0) => count + 1, { pin: "name" });`
+   * @throws the error of `change`; InvalidArgumentError if it returns undefined; as `put` and `peek`; TimedOutError if
+   * plain puts keep conflicting for 3 seconds.
+   * @example `const visits = store.update<number>("visits", (count = 0) => count + 1);`
    */
   update<T>(name: string, change: (old: T | undefined) => T, options?: UpdateOptions): T;
   /**
@@ -1153,8 +1140,8 @@ export declare class Store implements Disposable {
   allocateAsync<const L extends DraftLayout>(layout: L, options?: PutOptions & WaitOptions): Promise<Draft<ViewsOf<L>>>;
   /**
    * Returns a freshly decoded value, waiting if necessary until the object is sealed or the name is bound. Large arrays
-   * are views on shared memory: don't write to them. They retain the object until they are collected. Given an array of
-   * targets, returns an array of values.
+   * are views on shared memory, and retain the object until they are collected. A write to one changes only this read.
+   * Given an array of targets, returns an array of values.
    *
    * @throws (rejects) TimedOutError, AbortedError, FreedError, ObjectLostError, DecodeError.
    * @example
@@ -1184,9 +1171,8 @@ export declare class Store implements Disposable {
    */
   peek<T>(target: Target<T>): T | undefined;
   /**
-   * Returns a lease on the value, whose views are detached when the lease is released (with `using`, at the end of the
-   * block). `lease.use(work)` frees the space as soon as the work is done.
-   * On Node.js, arrays stay valid until they are collected.
+   * Returns a lease on the value. On Bun, `lease.use(work)` frees the space as soon as the work is done. Otherwise,
+   * arrays stay valid until they are collected, and releasing the lease frees only the memory of collections.
    *
    * @throws ObjectNotFoundError, NotSealedError, FreedError, ObjectLostError, DecodeError.
    * @example
@@ -1209,7 +1195,8 @@ export declare class Store implements Disposable {
   follow<T = unknown>(name: string, options?: FollowOptions): Follower<T>;
   /**
    * Tracks the latest value of a name, for frequent readers such as request handlers. Each read checks shared memory,
-   * and each version is decoded once. Calls with the same name and options return the same object until it is collected.
+   * and each version is decoded once, and frozen. Calls with the same name and options return the same object until it is
+   * collected.
    *
    * @throws BadNameError, InvalidArgumentError.
    * @example
@@ -1292,8 +1279,6 @@ export declare class Store implements Disposable {
    * @example `store.touch("features");`
    */
   touch(target: Target): void;
-  /** @deprecated Use `touch`. This alias remains supported. */
-  refresh(target: Target): void;
   /**
    * Frees the object even if it is referenced or pinned. Its name is unbound and reads immediately fail with
    * FreedError. Existing views remain valid, and the space is reclaimed when the last one is collected. Returns false
@@ -1367,11 +1352,9 @@ export declare class Store implements Disposable {
    * Returns free pages to the operating system now, and reports the number of bytes released. That includes unused parts
    * of the tables, and what dead processes held. Pages that stay unused for 5 to 10 seconds are returned automatically.
    *
-   * @example `const bytes = store.trim({ unit: "bytes" });`
+   * @example `const bytes = store.trim();`
    */
-  trim(options: TrimOptions): number;
-  /** @deprecated Returns whole MiB; use `trim({ unit: "bytes" })`. This form remains supported. */
-  trim(): number;
+  trim(options?: TrimOptions): number;
   /**
    * Grows the store while it is in use. Opening it with the original capacity still works. The object limit may grow
    * too, up to 4 times the original `maxObjects`.
@@ -1384,7 +1367,7 @@ export declare class Store implements Disposable {
   resize(capacity: Size): void;
   /**
    * Closes this Store: its refs stop retaining objects, its drafts are aborted and its pending promises reject. Views
-   * remain valid. Closing twice is a no-op.
+   * remain valid. Closing twice is a no-op, and so is closing the store of an open pool, which closes it itself.
    *
    * @example `store.close();`
    */
@@ -1434,8 +1417,8 @@ export declare abstract class StoreError extends PlasmidError {
 export type StoreEvent = ObjectEvent | DeathEvent | GapEvent;
 
 /**
- * The object does not fit, even after eviction, spilling and garbage collection. Release refs and views, unpin or free
- * objects, or call `store.resize`.
+ * The object does not fit, even after eviction, spilling and garbage collection. Release refs and views, free named
+ * objects or put them with `pin: false`, or call `store.resize`.
  *
  * @example `store.allocate(Float64Array, 1e8); // throws a StoreFullError in a small store`
  */
@@ -1461,6 +1444,7 @@ export declare class StoreFullError extends StoreError {
       quota: number;
       charged: number;
     },
+    names?: string,
   );
 }
 
@@ -1544,8 +1528,6 @@ export interface StoreStats {
   spillFiles: number;
   /** Number of spill directories; 0 if spilling is off. */
   spillDirectories: number;
-  /** @deprecated Use `spillDirectories`. */
-  spillFolders: number;
   /** 1 if the store computes checksums of objects in memory (`checksum: true`); otherwise 0. */
   checksums: number;
 }
@@ -1631,7 +1613,7 @@ export declare class TableFullError extends StoreError {
   readonly code: "ERR_PLASMID_TABLE_FULL";
   /** What each process holds in the store. */
   readonly holders: readonly HolderSummary[];
-  constructor(what: string, context?: FailureContext, holders?: readonly HolderSummary[]);
+  constructor(what: string, context?: FailureContext, holders?: readonly HolderSummary[], names?: string);
 }
 
 /** Identifies an object: a ref, an exported ref string, or a name. */
@@ -1650,12 +1632,12 @@ export declare class TimedOutError extends StoreError {
 /**
  * Options for `store.update`.
  *
- * @example `store.update<number>("visits", (count = 0) => count + 1, { pin: "name" });`
+ * @example `store.update<number>("visits", (count = 0) => count + 1);`
  */
 export interface UpdateOptions extends Pick<PutOptions, "identity"> {
   /**
-   * Pins a name that has no pin yet, as for `put`. Without any pin, the value can be evicted as soon as it is stored.
-   * Default: false.
+   * As for `put`, except that the name keeps a counted pin that it has. With `false`, a full store may evict the value,
+   * and the next update then starts again from `undefined`. Default: `"name"`.
    */
   pin?: boolean | "name";
 }
@@ -1738,8 +1720,6 @@ export type ViewsOf<L extends DraftLayout> = {
 export interface WaitOptions {
   /** Timeout in milliseconds, or a string like `"5s"`; 0 means don't wait. Default: no limit. */
   timeout?: Duration;
-  /** @deprecated Use `timeout`. */
-  timeoutMs?: Duration;
   /** Aborting it rejects the call with AbortedError. Default: none. */
   signal?: AbortSignal;
 }
@@ -1748,9 +1728,6 @@ type GetSyncOptions = Omit<WaitOptions, "signal">;
 
 /** Names for the values of the C enum `plasmid_hold_kind`, indexed by value. */
 declare const HoldKind: readonly ["draft", "lease", "handle", "pin", "containment"];
-
-/** A version of the format of stored messages. */
-type StoredFormat = MessageFormat | 3;
 
 /** The kinds of shared structures, each with the letter that prefixes its names in the store. */
 declare const StructureKind: {
@@ -1768,8 +1745,10 @@ type StructureKind = (typeof StructureKind)[keyof typeof StructureKind];
 
 /** Options for `Store.trim`. */
 interface TrimOptions {
-  /** The unit of the return value; no default. */
-  unit: "bytes";
+  /** The unit of the return value, which is always bytes. */
+  unit?: "bytes";
 }
+
+declare const VALUE: unique symbol;
 
 export {};

@@ -3,7 +3,8 @@
 import type { CacheOptions } from "./cache.js";
 
 /**
- * A storage adapter for Keyv 5 and 6.
+ * A storage adapter for Keyv 5 and 6, and an `EventEmitter`. It opens its cache again after that was destroyed or
+ * disconnected.
  *
  * @example
  * ```ts
@@ -14,7 +15,7 @@ import type { CacheOptions } from "./cache.js";
  * await keyv.disconnect();
  * ```
  */
-export declare class KeyvPlasmid {
+export declare class KeyvPlasmid extends Emitter {
   #private;
   /** The adapter's options, which Keyv reads. */
   readonly opts: KeyvPlasmidOptions & {
@@ -22,7 +23,7 @@ export declare class KeyvPlasmid {
     url: string;
   };
   constructor(options: KeyvPlasmidOptions);
-  /** Set by Keyv. Each namespace has separate keys, and needs an adapter of its own. */
+  /** Set by Keyv. Each namespace has separate keys, and needs an adapter of its own. @throws InvalidArgumentError */
   get namespace(): string | undefined;
   set namespace(namespace: string | undefined);
   /**
@@ -38,14 +39,14 @@ export declare class KeyvPlasmid {
    */
   getMany<Value>(keys: string[]): Promise<(Value | undefined)[]>;
   /**
-   * Stores a value. `ttl` is in milliseconds and defaults to the cache's ttl. With a negative one, the value has
-   * already expired, so the key is deleted. Returns false if there is no space.
+   * Stores a value. `ttl` is in milliseconds, also as a string, and defaults to the cache's ttl. With a negative one,
+   * the value has already expired, so the key is deleted. Returns false if there is no space.
    *
    * @example `await adapter.set("user/1", "Ada", 60_000);`
    */
-  set(key: string, value: unknown, ttl?: number): Promise<boolean>;
+  set(key: string, value: unknown, ttl?: number | string): Promise<boolean>;
   /**
-   * Stores several values.
+   * Stores several values, and returns the result of each.
    *
    * @example `await adapter.setMany([{ key: "user/1", value: "Ada" }]);`
    */
@@ -53,9 +54,17 @@ export declare class KeyvPlasmid {
     entries: {
       key: string;
       value: unknown;
-      ttl?: number;
+      ttl?: number | string;
     }[],
   ): Promise<boolean[]>;
+  /** The same method, as Keyv 5 declares it. */
+  setMany(
+    entries: {
+      key: string;
+      value: unknown;
+      ttl?: number | string;
+    }[],
+  ): Promise<void>;
   /**
    * Returns whether the key has a value.
    *
@@ -81,8 +90,10 @@ export declare class KeyvPlasmid {
    * @example `await adapter.deleteMany(["user/1", "user/2"]);`
    */
   deleteMany(keys: string[]): Promise<boolean>;
+  /** The same method, as Keyv 6 declares it. */
+  deleteMany(keys: string[]): Promise<boolean[]>;
   /**
-   * Deletes all values in the namespace.
+   * Deletes all values in the namespace. Without a namespace, deletes only those that have none.
    *
    * @example `await adapter.clear();`
    */
@@ -92,19 +103,19 @@ export declare class KeyvPlasmid {
    *
    * @example `for await (const [key, value] of adapter.iterator()) console.log(key, value);`
    */
-  iterator(): AsyncGenerator<[string, unknown], void>;
+  iterator<Value>(namespace?: string): AsyncGenerator<[string, Awaited<Value>], void>;
   /**
-   * Closes the cache. Its values remain available to other processes.
+   * Closes the cache until the next call. Its values remain available to other processes.
    *
    * @example `await adapter.disconnect();`
    */
   disconnect(): Promise<void>;
   /**
-   * Does nothing. Keyv listens for connection errors, which this adapter never has.
+   * Adds a listener. Keyv passes the event `error` on to its own listeners.
    *
    * @example `adapter.on("error", console.error);`
    */
-  on(_event: string, _listener: Listener): this;
+  on(event: EventName, listener: Listener): this;
 }
 
 /** The options of `KeyvPlasmid`: the name of the cache, and its settings. */
@@ -113,6 +124,27 @@ export interface KeyvPlasmidOptions extends CacheOptions {
   name: string;
 }
 
-type Listener = (...args: unknown[]) => void;
+declare const Emitter: new () => EmitterMethods;
+
+/** The methods of `EventEmitter` that Keyv requires. Declared here, so that the types don't need those of Node.js. */
+interface EmitterMethods {
+  on(event: EventName, listener: Listener): this;
+  once(event: EventName, listener: Listener): this;
+  off(event: EventName, listener: Listener): this;
+  addListener(event: EventName, listener: Listener): this;
+  prependListener(event: EventName, listener: Listener): this;
+  prependOnceListener(event: EventName, listener: Listener): this;
+  removeListener(event: EventName, listener: Listener): this;
+  removeAllListeners(event?: EventName): this;
+  emit(event: EventName, ...args: unknown[]): boolean;
+  eventNames(): EventName[];
+  listenerCount(event: EventName): number;
+  listeners(event: EventName): Listener[];
+  rawListeners(event: EventName): Listener[];
+}
+
+type EventName = string | symbol;
+
+type Listener = (...args: any[]) => void;
 
 export {};

@@ -60,8 +60,6 @@ export interface SaveResult extends StructureCounts {
   bytes: number;
   /** The number of objects left out: those that only a process holds, which is normal, and those in `missing`. */
   skipped: number;
-  /** @deprecated Use `skipped`. */
-  left: number;
   /**
    * What was left out because its data is lost, such as a collection without one of its parts: up to 1,000 names, ref
    * strings of unnamed objects, and `channel NAME` for messages. Absent if there are none.
@@ -119,7 +117,8 @@ export declare function load<T>(
 /**
  * Writes a store's named and pinned objects, counters and channels to a file, or a cache's entries. All processes may use
  * the store meanwhile, and may save to the same file. The file is replaced atomically, and is on the disk when the promise
- * resolves. Its directory is created if necessary. If the file is being loaded, the save waits for that.
+ * resolves. Only its owner can read it. Its directory is created if necessary. If the file is being loaded, the save waits
+ * for that.
  *
  * A previous file with pinned data that this store has not loaded is kept under another name, with a warning, until you
  * delete it. If objects of the store have been damaged or lost since the previous save, that file is kept too.
@@ -129,7 +128,7 @@ export declare function load<T>(
  * AbortedError, StoreClosedError. The previous file is then unchanged.
  * @example
  * ```ts
- * store.put({ vat: 0.19 }, { name: "settings", pin: "name" });
+ * store.put({ vat: 0.19 }, { name: "settings" });
  * const { objects, bytes } = await save(store, "features.save");
  * ```
  */

@@ -173,7 +173,8 @@ export declare class RateLimiter {
    * Counts a use of the key, unless that would exceed the limit.
    *
    * @param uses The number of uses to count. Default: 1.
-   * @throws InvalidArgumentError if the key is not a string, or `uses` exceeds the limit.
+   * @throws InvalidArgumentError if the key is not a string, or `uses` exceeds the limit; without `keys`,
+   * StoreFullError if the limiter has had no room to grow, and cannot tell whether the use is within the limit.
    * @example `if (!limiter.take(user).ok) throw new Error("Too many requests.");`
    */
   take(key: string, uses?: number): RateLimit;
@@ -181,7 +182,7 @@ export declare class RateLimiter {
    * Returns whether `take` would allow the uses now, and how many the key has left. Counts nothing.
    *
    * @param uses The number of uses to ask about. Default: 1.
-   * @throws InvalidArgumentError as for `take`.
+   * @throws InvalidArgumentError and StoreFullError, as for `take`.
    * @example `const { ok, remaining } = limiter.peek(user);`
    */
   peek(key: string, uses?: number): RateLimit;
@@ -207,8 +208,8 @@ export interface RateLimiterOptions {
   /** The length of the window, up to 24 days: milliseconds, or a string such as `"1m"`. No default. */
   window: Duration;
   /**
-   * The number of distinct keys per window that must fit, up to 25,000,000. It bounds the limiter's memory. Default: the
-   * limiter grows while the store has room.
+   * The number of distinct keys per window that must fit, up to 25,000,000. It bounds the limiter's memory: with more
+   * keys, one may be rejected early. Default: the limiter grows while the store has room, and never rejects a key early.
    */
   keys?: number;
 }
@@ -219,8 +220,6 @@ export interface RateLimiterStats {
   bytes: number;
   /** The number of takes that found no room for their key, or were charged for other keys as a result. Normally 0. */
   overflows: number;
-  /** @deprecated Use `overflows`. */
-  crowded: number;
 }
 
 /**

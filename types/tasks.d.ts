@@ -37,7 +37,6 @@ export declare class Actor<C extends ActorType> {
   /**
    * Lists the live actors of a pool or server. In a cluster, lists those of the local node.
    *
-   * @throws (rejects) VersionError if the server is of a release that cannot list them.
    * @example `for (const { name, isOutdated } of await Actor.list()) console.log(name, isOutdated);`
    */
   static list(options?: ActorPoolOptions): Promise<ActorInfo[]>;
@@ -78,8 +77,6 @@ export interface ActorCallOptions {
    * no limit.
    */
   timeout?: Duration;
-  /** @deprecated Use `timeout`. */
-  timeoutMs?: Duration;
   /** Cancels the calls when it is aborted. No default. */
   signal?: AbortSignal;
 }
@@ -87,7 +84,7 @@ export interface ActorCallOptions {
 /** An actor's methods, in the form that returns refs to future results. */
 export type ActorCalls<T> = {
   readonly [K in Methods<T>]: T[K] extends (...args: infer A) => infer R
-    ? (...args: Submitted<A>) => ObjectRef<Awaited<R>>
+    ? (this: NoGenerator<R, GeneratorAdvice>, ...args: Submitted<A>) => ObjectRef<Awaited<R>>
     : never;
 };
 
@@ -95,11 +92,8 @@ export type ActorCalls<T> = {
  * An actor's process or node was lost before the call returned. The call may have partly run. Create the actor again, or
  * give it `restarts`. If a restart has failed, `cause` is what the constructor threw.
  */
-export declare class ActorDiedError extends PlasmidError implements TaskPlace {
+export declare class ActorDiedError extends CallError {
   readonly code: "ERR_PLASMID_ACTOR_DIED";
-  readonly task: string;
-  readonly pid: number;
-  readonly node?: string | undefined;
   constructor(what: string, place: TaskPlace, cause?: unknown);
 }
 
@@ -192,7 +186,7 @@ export type ActorType = new (...args: never[]) => object;
 /** An actor's methods, which return promises. The same methods under `call` return refs. */
 export type BoundActor<T> = {
   readonly [K in Methods<T>]: T[K] extends (...args: infer A) => infer R
-    ? (...args: Submitted<A>) => Promise<Awaited<R>>
+    ? (this: NoGenerator<R, GeneratorAdvice>, ...args: Submitted<A>) => Promise<Awaited<R>>
     : never;
 } & {
   readonly call: ActorCalls<T>;
@@ -209,17 +203,15 @@ export interface BoundTask<A extends unknown[], R, N extends number | undefined 
 /** Options for `pool.close`. */
 export interface CloseOptions {
   /**
-   * Refuses new calls, and waits for those that were already made, with their subtasks. The store then stays open, so
-   * that you can read the results. Default: false.
+   * With false, cancels the unfinished calls at once. With true, waits for them without a default limit, resolves even
+   * after the `timeout`, and leaves the store open, so that you can read the results. Default: wait, then close the store.
    */
   drain?: boolean;
   /**
-   * With `drain`, how long to wait before the unfinished tasks are cancelled: milliseconds, or a string like `"30s"`.
-   * Default: no limit.
+   * How long to wait before the unfinished calls are cancelled: milliseconds, or a string like `"1m"`. Default: 30,000,
+   * or no limit with `drain: true`.
    */
   timeout?: Duration;
-  /** @deprecated Use `timeout`. */
-  timeoutMs?: Duration;
 }
 
 /** Options for `Pool.connect`. They extend those of `Store.open`. */
@@ -239,15 +231,11 @@ export interface ConnectOptions extends OpenOptions {
    * while it is away, and no task is resubmitted. The pool keeps trying to reconnect in any case. Default: 30,000.
    */
   reconnectTimeout?: Duration;
-  /** @deprecated Use `reconnectTimeout`. */
-  reconnectTimeoutMs?: Duration;
   /**
    * How long `Pool.connect` waits for a server that has not started yet: milliseconds, or a string like `"30s"`. Default:
    * 0, or no limit if there is a `signal`.
    */
   timeout?: Duration;
-  /** @deprecated Use `timeout`. */
-  timeoutMs?: Duration;
   /** Aborts that wait with an AbortedError. It has no effect once the pool is connected. Default: none. */
   signal?: AbortSignal;
 }
@@ -293,17 +281,17 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
    */
   trace(): Promise<TraceEvent[]>;
   /**
-   * Closes the connection and the store. This client's unfinished tasks are cancelled.
+   * Waits for this client's tasks and actor calls, then closes the connection and the store.
    *
-   * With `drain`, first waits for the client's queued and running tasks and actor calls, and leaves the store open for reading
-   * results. A later `close()` closes it, or cuts the drain short.
+   * New calls are refused. After 30 seconds or `timeout`, the unfinished calls are cancelled, and the promise rejects.
+   * `drain: false` cancels them at once, also during an earlier `close`. `drain: true` leaves the store open for reading
+   * results, until a later `close()`.
    *
-   * @throws (rejects) InvalidArgumentError
+   * @throws (rejects) UnfinishedCallsError, after the pool has closed; InvalidArgumentError
    * @example
    * ```ts
    * const pool = await Pool.connect("features");
-   * await pool.close({ drain: true, timeout: "30s" });
-   * await pool.close();
+   * await pool.close({ timeout: "1m" });
    * ```
    */
   close(options?: CloseOptions): Promise<void>;
@@ -322,46 +310,15 @@ export interface ContextPropagator<T = unknown> {
   restore(captured: T, run: () => Promise<void>, task: TaskContext): unknown;
 }
 
-/**
- * A pool whose host is in another process: a server's pool, or a worker's own pool as its tasks see it.
- *
- * @example `await using pool = await Pool.connect("features");`
- */
-export declare class LinkedPool extends PoolClient {
-  #private;
-  /** @internal */
-  constructor(internal: never);
-  /**
-   * The store that holds arguments and results.
-   *
-   * @example `const { store } = Pool.current;`
-   */
-  get store(): Store;
-  /**
-   * The number of workers.
-   *
-   * @example `const { workers } = Pool.current;`
-   */
-  get workers(): number;
-  /**
-   * See `PoolClient.cancel`.
-   *
-   * @example `pool.cancel(slow.submit(1000));`
-   */
-  cancel(result: ObjectRef): void;
-}
-
 /** Options of `map`. */
 export interface MapOptions {
-  /** Items per task. Default: 1. */
+  /** Items per task. A task reads its items as one value, so they share the objects they have in common. Default: 1. */
   chunk?: number;
   /**
    * Cancels the whole `map` after this many milliseconds, or after a time like `"1m"`. For each task, use `task.with`.
    * Default: no timeout.
    */
   timeout?: Duration;
-  /** @deprecated Use `timeout`. */
-  timeoutMs?: Duration;
   /** Aborting this signal cancels the `map`. Default: none. */
   signal?: AbortSignal;
 }
@@ -411,12 +368,6 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
    */
   static connect(name: string, options?: ConnectOptions): Promise<ConnectedPool>;
   /**
-   * See `PoolClient.cancel`.
-   *
-   * @example `pool.cancel(slow.submit(1000));`
-   */
-  cancel(result: ObjectRef): void;
-  /**
    * Returns the current task counts.
    *
    * @example
@@ -436,17 +387,17 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
    */
   trace(): TraceEvent[];
   /**
-   * Stops the workers and closes the store. Unfinished tasks are cancelled.
+   * Waits for the tasks and actor calls that the pool has accepted, then stops the workers and closes the store.
    *
-   * With `drain`, first waits for the queued and running tasks and actor calls, and leaves the store open for reading
-   * results. A later `close()` closes it, or cuts the drain short.
+   * New calls are refused. After 30 seconds or `timeout`, the unfinished calls are cancelled, and the promise rejects.
+   * `drain: false` cancels them at once, also during an earlier `close`. `drain: true` leaves the store open for reading
+   * results, until a later `close()`.
    *
-   * @throws (rejects) InvalidArgumentError
+   * @throws (rejects) UnfinishedCallsError, after the pool has closed; InvalidArgumentError
    * @example
    * ```ts
    * const pool = await Pool.open("images", { workers: 1 });
-   * await pool.close({ drain: true, timeout: "30s" });
-   * await pool.close();
+   * await pool.close({ timeout: "1m" });
    * ```
    */
   close(options?: CloseOptions): Promise<void>;
@@ -471,7 +422,7 @@ export declare abstract class PoolClient {
    *
    * @example `pool.cancel(ref);`
    */
-  abstract cancel(result: ObjectRef): void;
+  cancel(result: ObjectRef): void;
   /**
    * Waits for and returns a task's result, or any other object in the store. Given an array of refs, returns an array
    * of values.
@@ -484,9 +435,8 @@ export declare abstract class PoolClient {
    * ```
    */
   get<T>(ref: ObjectRef<T>, options?: WaitOptions): Promise<T>;
-  get<T>(refs: readonly ObjectRef<T>[] | (readonly ObjectRef<T>[] & NoInfer<T>), options?: WaitOptions): Promise<T[]>;
-  get<_T>(ref: any, options: never): any;
-  get<const T>(refs: T & (ObjectRef | readonly ObjectRef[]), options?: WaitOptions): Promise<ValueOf<T>>;
+  get<T>(refs: readonly ObjectRef<T>[], options?: WaitOptions): Promise<T[]>;
+  get<const R extends ObjectRef | readonly ObjectRef[]>(refs: R, options?: WaitOptions): Promise<ValueOf<R>>;
   /**
    * Runs a task in this pool and returns its value. Waits like `submitAsync` if the queue or the store is full. The
    * result does not stay in the store, except for the bytes of large arrays while you use them.
@@ -499,6 +449,7 @@ export declare abstract class PoolClient {
    * ```
    */
   run<A extends unknown[], R, N extends number | undefined = undefined>(
+    this: NoGenerator<R, "pool.run cannot run a generator: write for await (const ref of task.submit(...))">,
     task: Task<A, R, N> | BoundTask<A, R, N>,
     ...args: NoInfer<Submitted<A>>
   ): Promise<Awaited<R>>;
@@ -512,18 +463,25 @@ export declare abstract class PoolClient {
   /**
    * Runs a task on each item and returns the results in order. Items are consumed as workers become free, so an endless
    * source does not fill the store. Items that are refs are resolved. A failure cancels the remaining tasks. The options
-   * of `task.with` apply to each chunk.
+   * of `task.with` apply to each chunk. The option `args` has further arguments, which follow the item in each call. They
+   * are stored once, and read once per chunk.
    *
    * An iterator's items are captured as they are yielded. Those of an array, Set or Map are captured at the call, up to
-   * 32 MiB of waiting items: do not mutate the objects in a larger collection until the promise settles.
+   * 32 MiB of waiting items. If one beyond that has changed before its turn, the call rejects with InvalidArgumentError.
    *
    * @throws (rejects) the first error of any item; TaskCancelledError after `timeout` or `signal`; InvalidArgumentError.
    * @example `const doubled = await pool.map(double, [1, 2, 3], { chunk: 2 });`
    */
-  map<T, R>(
-    task: Task<[T], R> | BoundTask<[T], R>,
-    items: Iterable<OrRef<NoInfer<T>>> | AsyncIterable<OrRef<NoInfer<T>>>,
-    options?: MapOptions,
+  map<T, R, A extends unknown[] = [], Given = undefined>(
+    this: NoGenerator<R, "pool.map cannot run a generator: call task.submit(item) for each item, or return an array"> &
+      IfSome<[Given, A], [undefined, [unknown, ...unknown[]]], "pass the other arguments as { args: [...] }", unknown>,
+    task: Task<[T, ...A], R> | BoundTask<[T, ...A], R>,
+    items: NoInfer<Iterable<Submitted<[T]>[0]> | AsyncIterable<Submitted<[T]>[0]>>,
+    options?: MapOptions & {
+      args?: NoInfer<Readonly<Submitted<A>>>;
+    } & {
+      args?: Given;
+    },
   ): Promise<Awaited<R>[]>;
 }
 
@@ -570,7 +528,8 @@ export interface Progress {
 
 /**
  * The values of a generator task, as refs. They arrive while the task runs, which stays at most 32 values ahead of the
- * reader (two if they are large). A stream can be read once, by one reader.
+ * reader (two if they are large). A stream can be read once, by one reader, which may be another task or an actor. The
+ * generator is cancelled once nothing holds a copy of the stream that could still be read.
  *
  * @example
  * ```ts
@@ -603,7 +562,7 @@ export type Results<R, N extends number | undefined = undefined> = [N] extends [
   ? RefsOf<Awaited<R>, N>
   : IsAnyOrNever<R> extends true
     ? ObjectRef<R>
-    : [R] extends [AsyncGenerator<infer T> | Generator<infer T>]
+    : [R] extends [Yielding<infer T>]
       ? RefStream<T>
       : ObjectRef<Awaited<R>>;
 
@@ -613,8 +572,6 @@ export interface SubmitOptions {
   pool?: TaskPool;
   /** Cancels the task this long after it starts: milliseconds, or a string like `"5s"`. Default: no timeout. */
   timeout?: Duration;
-  /** @deprecated Use `timeout`. */
-  timeoutMs?: Duration;
   /** Aborting this signal cancels the task. Default: none. */
   signal?: AbortSignal;
   /** In a cluster, runs the task on the node that holds this object. Default: the node with the most argument bytes. */
@@ -627,9 +584,17 @@ export interface SubmitOptions {
   resources?: Readonly<Record<string, number>>;
 }
 
-/** A task's arguments as `submit` accepts them: each one can be a value or a ref. */
+/** A task's arguments as `submit` accepts them: each one can be a value or a ref, and a ref arrives as its value. */
 export type Submitted<A extends readonly unknown[]> = {
-  [K in keyof A]: OrRef<A[K]>;
+  [K in keyof A]:
+    | IfSome<
+        A[K],
+        ObjectRef,
+        | Exclude<A[K], ObjectRef>
+        | "a ref argument arrives as its value: declare the parameter as that value, or nest the ref, as in { ref }",
+        A[K]
+      >
+    | ObjectRef<A[K]>;
 };
 
 /**
@@ -676,23 +641,20 @@ export declare class Task<A extends unknown[] = never[], R = unknown, N extends 
    */
   submitAsync(...args: Submitted<A>): Promise<Results<R, N>>;
   /**
-   * Binds call options to the task.
+   * Binds call options to the task. `returns` overrides `TaskOptions.returns`.
    *
-   * @throws InvalidArgumentError if `options` is not an object or `pool` is not a pool.
+   * @throws InvalidArgumentError if `options` is not an object, `pool` is not a pool, or `returns` is invalid.
    * @example
    * ```ts
    * await pool.get(slow.with({ timeout: 10 }).submit(60_000)); // throws a TaskCancelledError
    * ```
    */
-  with(options: SubmitOptions): BoundTask<A, R, N>;
+  with<M extends number | undefined = N>(options: SubmitOptions & Returns<R, M>): BoundTask<A, R, NoInfer<M>>;
 }
 
 /** The task was cancelled or exceeded its `timeout`. */
-export declare class TaskCancelledError extends PlasmidError implements TaskPlace {
+export declare class TaskCancelledError extends CallError {
   readonly code: "ERR_PLASMID_TASK_CANCELLED";
-  readonly task: string;
-  readonly pid: number;
-  readonly node?: string | undefined;
   constructor(what: string, place: TaskPlace);
 }
 
@@ -730,11 +692,8 @@ export interface TaskContext {
  * await pool.get(divide.submit(1, 0)); // throws a TaskError
  * ```
  */
-export declare class TaskError extends PlasmidError implements TaskPlace {
+export declare class TaskError extends CallError {
   readonly code: "ERR_PLASMID_TASK";
-  readonly task: string;
-  readonly pid: number;
-  readonly node?: string | undefined;
   constructor(what: string, place: TaskPlace, cause?: unknown);
 }
 
@@ -747,8 +706,6 @@ export interface TaskOptions {
    * seconds, and is lengthened by up to half at random. Default: 100.
    */
   retryDelay?: Duration;
-  /** @deprecated Use `retryDelay`. */
-  retryDelayMs?: Duration;
   /** The task is safe to run twice, so it is retried if its worker dies. Default: false. */
   idempotent?: boolean;
   /** Decides whether to retry after an error. Runs in the worker. Default: errors are not retried. */
@@ -785,11 +742,8 @@ export declare class TaskQueueFullError extends PlasmidError {
 }
 
 /** A worker imported the task's module, but the module does not define the task. Define tasks at the top level. */
-export declare class TaskUnknownError extends PlasmidError implements TaskPlace {
+export declare class TaskUnknownError extends CallError {
   readonly code: "ERR_PLASMID_TASK_UNKNOWN";
-  readonly task: string;
-  readonly pid: number;
-  readonly node?: string | undefined;
   constructor(what: string, place: TaskPlace, cause?: unknown);
 }
 
@@ -813,12 +767,20 @@ export interface TraceEvent {
   };
 }
 
+/**
+ * A pool was closed or an actor was disposed of, and `count` calls did not finish in time. They were cancelled, and the
+ * pool or actor has stopped. Await the calls first, or pass `timeout` or `drain: false` to `close`.
+ */
+export declare class UnfinishedCallsError extends PlasmidError {
+  readonly code: "ERR_PLASMID_UNFINISHED_CALLS";
+  /** The number of calls that were cancelled. */
+  readonly count: number;
+  constructor(count: number, what: string, advice: string);
+}
+
 /** A worker died before finishing its task. Only `idempotent` tasks are retried after that. */
-export declare class WorkerDiedError extends PlasmidError implements TaskPlace {
+export declare class WorkerDiedError extends CallError {
   readonly code: "ERR_PLASMID_WORKER_DIED";
-  readonly task: string;
-  readonly pid: number;
-  readonly node?: string | undefined;
   constructor(what: string, place: TaskPlace);
 }
 
@@ -830,8 +792,6 @@ export interface WorkerRange {
   max?: number;
   /** A worker beyond `min` exits after this idle time: milliseconds, or a string like `"1m"`. Default: 10,000. */
   idle?: Duration;
-  /** @deprecated Use `idle`. */
-  idleMs?: Duration;
 }
 
 /**
@@ -889,6 +849,7 @@ export declare function onWorkerStop(hook: () => unknown): Disposable;
 /**
  * Carries context from `submit`, `run`, `map` and actor calls into the functions that they run, until the result is
  * disposed. Workers need the propagator too, so call this in a module that your tasks' modules import, or in a preload.
+ * Without it, a call that has this context fails.
  *
  * @param name identifies the propagator across processes; a later one with the same name replaces it
  * @throws InvalidArgumentError if an argument is invalid.
@@ -922,9 +883,7 @@ export declare function task<A extends unknown[], R, N extends number | undefine
       },
   name: string,
   run: (...args: A) => R,
-  options?: TaskOptions & {
-    returns?: N & LengthOf<Awaited<R>>;
-  },
+  options?: TaskOptions & Returns<R, N>,
 ): Task<A, R, N>;
 
 /**
@@ -933,6 +892,14 @@ export declare function task<A extends unknown[], R, N extends number | undefine
  * @example `const signal = taskContext()?.signal;`
  */
 export declare function taskContext(): TaskContext | undefined;
+
+/** The failure of a call, which is stored in place of its result. */
+declare abstract class CallError extends PlasmidError implements TaskPlace {
+  readonly task: string;
+  readonly pid: number;
+  readonly node?: string | undefined;
+  constructor(code: string, what: string, { task, pid, node }: TaskPlace, options?: ErrorOptions);
+}
 
 /** The parameters of `Actor.create`. The options are optional if the constructor needs no arguments. */
 type CreateParameters<A extends unknown[]> = [] extends A
@@ -943,11 +910,42 @@ type CreateParameters<A extends unknown[]> = [] extends A
       },
     ];
 
+type GeneratorAdvice = "an actor's method cannot be a generator: return an array, or use a generator task";
+
+/**
+ * `Yes` if a member of `T` is a `Kind`, and `No` otherwise. A conditional type would accept no value while `T` is a type
+ * parameter, which would break generic wrappers. An indexed type then accepts what its index signature does.
+ */
+type IfSome<T, Kind, Yes, No> = ({
+  yes: Yes;
+} & {
+  [key: string]: No;
+})[IsAnyOrNever<Extract<T, Kind>> extends true ? string : "yes"];
+
 /** Detects `any` and `never`, which would otherwise match the generator branch of `Results`. */
 type IsAnyOrNever<T> = [T] extends [never] ? true : 0 extends 1 & T ? true : false;
 
 /** The length of a tuple type, or `number` for other types. */
 type LengthOf<V> = V extends readonly unknown[] ? V["length"] : number;
+
+/** A pool whose host is in another process: a server's pool, or a worker's own pool as its tasks see it. */
+declare class LinkedPool extends PoolClient {
+  #private;
+  /** @internal */
+  constructor(internal: never);
+  /**
+   * The store that holds arguments and results.
+   *
+   * @example `const { store } = Pool.current;`
+   */
+  get store(): Store;
+  /**
+   * The number of workers.
+   *
+   * @example `const { workers } = Pool.current;`
+   */
+  get workers(): number;
+}
 
 /** The longest tuple that `Repeat` builds, to stay within TypeScript's recursion limit. */
 type MaxTupleLength = 500;
@@ -967,6 +965,9 @@ type NamedOptions<A extends unknown[]> = ActorOptions<Submitted<A>> & {
     : {
         args: Submitted<A>;
       });
+
+/** The type of `this` for a method that cannot call a function that returns `R` if that is a generator. */
+type NoGenerator<R, Advice> = IfSome<Awaited<R>, Yielding, Advice, unknown>;
 
 /** The interface that every registered pool provides. */
 interface OpenPool {
@@ -990,7 +991,17 @@ type Repeat<T, N extends number, L extends T[] = []> = number extends N
       ? T[]
       : Repeat<T, N, [...L, T]>;
 
+/** The option `returns`, which must fit `R`. In `N & LengthOf<…>`, `N` would not be inferred from a `number`. */
+type Returns<R, N> = {
+  returns?: N;
+} & {
+  returns?: LengthOf<Awaited<R>>;
+};
+
 /** Accepts task submissions: a pool, or a worker's link to its pool. */
 interface TaskPool extends OpenPool {}
+
+/** What a generator function returns. */
+type Yielding<T = unknown> = (Iterator<T> & Iterable<T>) | (AsyncIterator<T> & AsyncIterable<T>);
 
 export {};

@@ -31,7 +31,7 @@ export type Range = number | readonly [start?: number, end?: number, step?: numb
 
 /**
  * A multidimensional array backed by a typed array. Views share their elements. A store returns a large Tensor as a
- * view of shared memory, so copy it before writing to it.
+ * view of shared memory. A write to it changes only that read.
  *
  * @example
  * ```ts

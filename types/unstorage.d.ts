@@ -15,8 +15,8 @@ export interface PlasmidDriverOptions extends CacheOptions {
  * `driver: "plasmid-store/unstorage"`.
  *
  * A numeric `ttl` is in milliseconds in `options`, as for `Cache.open`, but in seconds in `setItem`, as everywhere in
- * unstorage. A string such as `"30s"` means the same in both. In `setItem`, 0 selects the cache's ttl, and a negative
- * number removes the item.
+ * unstorage. A string means the same in both: `"30"` is `"30s"`. 0 counts as not set, and in `setItem` a negative
+ * number removes the item. The driver opens its cache again after that was destroyed or disposed.
  *
  * @example
  * ```ts
@@ -52,7 +52,7 @@ export declare function plasmidDriver(options: PlasmidDriverOptions): {
   removeItem(key: string): void;
   getKeys: (base?: string) => string[];
   clear(base?: string): void;
-  dispose(): void;
+  dispose: () => void;
 };
 
 export default plasmidDriver;

@@ -37,8 +37,8 @@ test("without Bun, the commands work on a local store", async () => {
   writeFileSync(join(project.path, "items.jsonl"), records.join("\n"));
   await output("put items items.jsonl --key id --create --pin");
   writeFileSync(join(project.path, "items.csv"), "id;price\n18;2,5\n");
-  await output("put items items.csv --key id --merge --columns price:number");
-  expect(await output("get items --key 18 --json")).toBe('{"id":"18","price":2.5}\n');
+  await output("put items items.csv --key id --merge --columns id:number,price:number");
+  expect(await output("get items --key 18 --json")).toBe('{"id":18,"price":2.5}\n');
   await output("save main.save");
   await output("destroy main");
   await output("load main.save");
@@ -49,16 +49,39 @@ test("without Bun, the commands work on a local store", async () => {
   await output("destroy main");
 });
 
-test("a character that Node.js cannot decode is refused with its line", async () => {
-  const put = (hex: string) => {
+test("Korean and Hong Kong files are read, and an invalid byte is refused with its line", async () => {
+  const put = (encoding: string, hex: string) => {
     writeFileSync(join(project.path, "names"), Buffer.from(hex, "hex"));
-    return plasmid("put names names --lines --encoding windows-949 --create --pin --replace");
+    return plasmid(`put names names --lines --encoding ${encoding} --create --pin --replace`);
   };
-  expect(await put("b0a10a")).toMatchObject({ code: 0 });
-  // 똠 is one of the syllables that Windows added to EUC-KR.
-  const refused = { code: 1, output: expect.stringMatching(/line 2 has .* Node.js cannot decode: .* with Bun\n$/) };
-  expect(await put("b0a10a8c630a")).toMatchObject(refused);
-  expect(await output("get names --json")).toBe('["가"]\n');
+  // Node.js's own decoders lack the syllables that Windows added to EUC-KR, and Hong Kong's additions to Big5.
+  expect(await put("windows-949", "b0a10a8c630a")).toMatchObject({ code: 0, output: "" });
+  expect(await output("get names --json")).toBe('["가","똠"]\n');
+  expect(await put("big5-hkscs", "9def0a")).toMatchObject({ code: 0, output: "" });
+  const refused = { code: 1, output: expect.stringContaining("line 2 has an invalid byte") };
+  expect(await put("windows-949", "b0a10a8c0a")).toMatchObject(refused);
+  expect(await output("get names --json")).toBe('["嘅"]\n');
+  await output("destroy main");
+});
+
+test("an uncertain import stores nothing, and a lossy export writes nothing", async () => {
+  for (const [file, text, flags, remedy] of [
+    ["a.csv", "evil.example\nspam.example\n", "--as set", "--no-header"],
+    ["a.tsv", 'id\tname\n1\t"Big\n2\tNail\n3\tPipe 5"\n4\tNut\n', "--key id", "--no-quotes"],
+    ["a.csv", "id,name,price\n,,EUR\n1,Nut,2\n", "--as list", "--header"],
+    ["a.csv", "id,name\n1,a\0\n", "--key id", "--encoding utf-8"],
+    ["a.csv", "id,name\n1,a\n1,b\n", "--key id", "--allow-duplicates"],
+  ] as const) {
+    writeFileSync(join(project.path, file), text);
+    const line = `put a ${file} ${flags} --create`;
+    expect(await plasmid(line)).toMatchObject({ code: 1, output: expect.stringContaining(remedy) });
+    // Without --replace, this would fail if the name were bound.
+    expect(await output(`${line} ${remedy}`)).toBe("");
+    await output("rm a");
+  }
+  writeFileSync(join(project.path, "a.csv"), "id,n\n1,NaN\n");
+  await output("put a a.csv --key id --columns n:number");
+  expect(await plasmid("get a -o a.json")).toMatchObject({ code: 1, output: expect.stringContaining("contains NaN") });
   await output("destroy main");
 });
 

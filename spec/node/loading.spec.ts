@@ -91,6 +91,25 @@ test("the capture preload can be imported, and prints nothing", async () => {
   expect(await outputOf("", ["--import", "plasmid-store/capture"])).toBe("");
 });
 
+test("the codec reads hidden classes through the addon, unless that fails its test", async () => {
+  await Bun.write(
+    join(project.path, "classes.mjs"),
+    `import { Store } from "plasmid-store";
+    const { dlopen } = process;
+    let calls = 0;
+    process.dlopen = (module, ...rest) => {
+      dlopen(module, ...rest);
+      const { summarize } = module.exports;
+      module.exports.summarize = object => (calls++, summarize(object));
+      if (globalThis.isWrong) module.exports.readHiddenClass = () => 3;
+    };
+    using store = Store.open("classes", { capacity: "16MiB", lifetime: "last-close" });
+    console.log(Object.isFrozen(store.peek(store.put([Object.freeze({ a: 1 })]))[0]), calls > 0);`,
+  );
+  expect(await outputOf('import("./classes.mjs")')).toBe("true true\n");
+  expect(await outputOf('globalThis.isWrong = true; import("./classes.mjs")')).toBe("true false\n");
+});
+
 test("without V8's functions, the addon warns once, and releases objects when the event loop turns", async () => {
   await Bun.write(
     join(project.path, "fallback.mjs"),
@@ -101,7 +120,7 @@ test("without V8's functions, the addon warns once, and releases objects when th
       dlopen(module, ...rest);
       delete module.exports.promptBuffer;
       delete module.exports.countNames;
-      delete module.exports.hasClassOf;
+      delete module.exports.readHiddenClass;
     };
     process.on("warning", ({ message }) => console.log(message));
     using store = Store.open("fallback", { capacity: "16MiB", lifetime: "last-close" });

@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript-5.9";
 import { docstringOf } from "../../scripts/api/docstrings.ts";
@@ -11,8 +11,6 @@ export interface Input {
   name: string;
   type: string;
   doc: string;
-  /** The text of its `@deprecated`, if any. */
-  deprecation: string;
 }
 
 export function inputsIn(declarations: string): Input[] {
@@ -26,7 +24,6 @@ export function inputsIn(declarations: string): Input[] {
         name: name!,
         type: node.type?.getText() ?? "",
         doc: docstringOf([node]).text,
-        deprecation: docstringOf([node]).deprecation,
       });
     const isOptions = ts.isInterfaceDeclaration(node) && /(Options|Range)$/.test(name!);
     node.forEachChild(child => visit(child, path, isPassed || isOptions || ts.isParameter(node)));
@@ -37,7 +34,7 @@ export function inputsIn(declarations: string): Input[] {
 
 /** The inputs of every subpath. */
 export function publicInputs(): Input[] {
-  const files = [...new Bun.Glob("*.d.ts").scanSync(join(root, "types"))];
+  const files = readdirSync(join(root, "types")).filter(file => file.endsWith(".d.ts"));
   return files.flatMap(file => inputsIn(readFileSync(join(root, "types", file), "utf8")));
 }
 

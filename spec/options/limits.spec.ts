@@ -8,7 +8,7 @@ import { add } from "../tasks/defined.ts";
 cleanUpAfterEach();
 
 test("TableFullError names maxObjects, from put and from the core", () => {
-  const store = freshStore({ maxObjects: 100, fullTimeoutMs: 0 });
+  const store = freshStore({ maxObjects: 100, fullTimeout: 0 });
   const fill = () => Array.from({ length: 101 }, (_, i) => store.put(i, { pin: true }));
   expect(fill).toThrow("its limit is 100 objects (maxObjects)");
   expect(() => store.internals.pending.promise()).toThrow("its limit is 100 objects (maxObjects)");

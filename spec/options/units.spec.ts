@@ -1,5 +1,5 @@
 /** Every time and size in the public API can be given as a string. */
-import { describe, expect, spyOn, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { Cache, type CacheOptions } from "../../src/cache/index.ts";
 import { Channel, ChannelFullError } from "../../src/channel/index.ts";
@@ -19,35 +19,33 @@ const temporary = { capacity: "16MiB", lifetime: "last-close", directory } as co
 const openCache = (options?: CacheOptions) => Cache.open(freshName(), { ...temporary, ...options });
 const openPool = (options: PoolOptions) => Pool.open(freshName(), { ...temporary, ...options });
 const never = () => new Promise<never>(() => {});
-/** What follows the name of a duration: nothing, or the suffix of its deprecated name. */
-type Suffix = "" | "Ms";
-const soon = (ms: Suffix) => ({ [`timeout${ms}`]: "2ms" });
+const soon = { timeout: "2ms" };
 const bytes = new Uint8Array(2048);
 
 /** Passes a string to each input, and checks its effect. */
-const CASES: Record<string, (ms: Suffix) => unknown> = {
-  async "WaitOptions.timeout"(ms) {
+const CASES: Record<string, () => unknown> = {
+  async "WaitOptions.timeout"() {
     const store = freshStore({ capacity: "1MiB" });
-    await expect(store.get("missing", soon(ms))).rejects.toThrow(TimedOutError);
-    await expect(store.get(["missing"], soon(ms))).rejects.toThrow(TimedOutError);
-    expect(() => store.getSync("missing", soon(ms))).toThrow(TimedOutError);
-    expect(() => store.getSync(["missing"], soon(ms))).toThrow(TimedOutError);
-    expect((await store.wait(["missing"], soon(ms))).pending).toEqual(["missing"]);
+    await expect(store.get("missing", soon)).rejects.toThrow(TimedOutError);
+    await expect(store.get(["missing"], soon)).rejects.toThrow(TimedOutError);
+    expect(() => store.getSync("missing", soon)).toThrow(TimedOutError);
+    expect(() => store.getSync(["missing"], soon)).toThrow(TimedOutError);
+    expect((await store.wait(["missing"], soon)).pending).toEqual(["missing"]);
 
     using _lock = await Lock.acquire(store, "lock");
-    await expect(Lock.acquire(store, "lock", soon(ms))).rejects.toThrow(TimedOutError);
+    await expect(Lock.acquire(store, "lock", soon)).rejects.toThrow(TimedOutError);
     const semaphore = new Semaphore(store, "semaphore", { permits: 1 });
     using _permit = await semaphore.acquire();
-    await expect(semaphore.acquire(soon(ms))).rejects.toThrow(TimedOutError);
+    await expect(semaphore.acquire(soon)).rejects.toThrow(TimedOutError);
 
     using channel = Channel.open(store, "channel", { capacity: 1 });
     await channel.send(1);
-    await expect(channel.send(2, soon(ms))).rejects.toThrow(ChannelFullError);
-    await expect(channel.sendMany([2], soon(ms))).rejects.toThrow(ChannelFullError);
+    await expect(channel.send(2, soon)).rejects.toThrow(ChannelFullError);
+    await expect(channel.sendMany([2], soon)).rejects.toThrow(ChannelFullError);
 
     store.put(new Uint8Array(600_000), { pin: true });
-    await expect(store.putAsync(new Uint8Array(600_000), soon(ms))).rejects.toThrow(StoreFullError);
-    await expect(store.allocateAsync(Uint8Array, 600_000, soon(ms))).rejects.toThrow(StoreFullError);
+    await expect(store.putAsync(new Uint8Array(600_000), soon)).rejects.toThrow(StoreFullError);
+    await expect(store.allocateAsync(Uint8Array, 600_000, soon)).rejects.toThrow(StoreFullError);
   },
   "DelayOptions.delay"() {
     using channel = Channel.open(freshStore(), "channel");
@@ -59,20 +57,20 @@ const CASES: Record<string, (ms: Suffix) => unknown> = {
     const onError = (error: unknown) => Promise.reject(error);
     await expect(channel.each(never, { leaseTimeout: "2ms", onError })).rejects.toThrow(TimedOutError);
   },
-  async "StopOptions.timeout"(ms) {
+  async "StopOptions.timeout"() {
     using channel = Channel.open(freshStore(), "channel");
     await channel.send(1);
     const started = Promise.withResolvers<AbortSignal>();
     const consumer = channel.each((_, job) => Promise.all([started.resolve(job.signal), never()]));
     const signal = await started.promise;
-    await consumer.stop(soon(ms));
+    await consumer.stop(soon);
     expect(String(signal.reason)).toContain("2 ms");
   },
-  async "ExportOptions.ttl"(ms) {
+  async "ExportOptions.ttl"() {
     const store = freshStore();
-    const [kept, expiring] = store.putMany([1, 2], { names: ["kept", "expiring"] });
-    kept!.export({ [`ttl${ms}`]: "1h" });
-    expiring!.export({ [`ttl${ms}`]: "1ms" });
+    const [kept, expiring] = store.putMany([1, 2], { names: ["kept", "expiring"], pin: false });
+    kept!.export({ ttl: "1h" });
+    expiring!.export({ ttl: "1ms" });
     const pinned = () => [...store.objects()].filter(({ pins }) => pins > 0).map(({ name }) => name);
     await until(() => pinned().join() === "kept");
   },
@@ -85,13 +83,13 @@ const CASES: Record<string, (ms: Suffix) => unknown> = {
     publish();
     await until(() => current.value !== old && old.length === 0);
   },
-  "OpenOptions.lockTimeout"(ms) {
-    freshStore({ [`lockTimeout${ms}`]: "24d" });
-    expect(() => freshStore({ [`lockTimeout${ms}`]: "25d" })).toThrow("to 2147483647");
+  "OpenOptions.lockTimeout"() {
+    freshStore({ lockTimeout: "24d" });
+    expect(() => freshStore({ lockTimeout: "25d" })).toThrow("to 2147483647");
   },
-  "OpenOptions.fullTimeout"(ms) {
-    freshStore({ [`fullTimeout${ms}`]: "24d" });
-    expect(() => freshStore({ [`fullTimeout${ms}`]: "25d" })).toThrow("to 2147483647");
+  "OpenOptions.fullTimeout"() {
+    freshStore({ fullTimeout: "24d" });
+    expect(() => freshStore({ fullTimeout: "25d" })).toThrow("to 2147483647");
   },
   "OpenOptions.capacity": () => expect(freshStore({ capacity: "2MiB" }).stats().capacity).toBe(2 ** 21),
   "OpenOptions.quota": () => expect(freshStore({ quota: "1MiB" }).stats().quota).toBe(2 ** 20),
@@ -119,16 +117,16 @@ const CASES: Record<string, (ms: Suffix) => unknown> = {
   "EncodeOptions.bufferThreshold"() {
     const count = (bufferThreshold: string, buffers: Uint8Array[] = []) =>
       encode(bytes, { buffers, bufferThreshold }) && buffers.length;
-    expect(["2KiB", "3KiB", "2048", "Infinity"].map(text => count(text))).toEqual([1, 0, 1, 0]);
+    expect(["2KiB", "3KiB", "2048"].map(text => count(text))).toEqual([1, 0, 1]);
   },
   "EncoderOptions.bufferThreshold": () => expect(new Encoder({ bufferThreshold: "4KiB" }).bufferThreshold).toBe(4096),
   "ExplainOptions.bufferThreshold"() {
     expect(["2KiB", "3KiB"].map(bufferThreshold => explain(bytes, { bufferThreshold }).shared)).toEqual([2048, 0]);
   },
-  "DecoderOptions.maxWork"(ms) {
+  "DecoderOptions.maxWork"() {
     const costly = encode(new RegExp(Array.from({ length: 500 }, (_, i) => `(?<g${i}>a)`).join("")));
-    expect(new Decoder({ [`maxWork${ms}`]: "1m" }).decode(costly)).toBeInstanceOf(RegExp);
-    expect(() => decode(costly, { [`maxWork${ms}`]: "0s" })).toThrow("would take too long");
+    expect(new Decoder({ maxWork: "1m" }).decode(costly)).toBeInstanceOf(RegExp);
+    expect(() => decode(costly, { maxWork: "0s" })).toThrow("would take too long");
   },
 
   "CacheOptions.capacity"() {
@@ -172,28 +170,28 @@ const CASES: Record<string, (ms: Suffix) => unknown> = {
     expect(new RateLimiter(freshStore(), "limiter", { limit: 1, window: "2m" }).windowMs).toBe(120_000);
   },
 
-  async "SubmitOptions.timeout"(ms) {
+  async "SubmitOptions.timeout"() {
     await using pool = await openPool({ workers: 1 });
-    await expect(pool.run(sleep.with(soon(ms)), 60_000)).rejects.toThrow("longer than 2 ms");
+    await expect(pool.run(sleep.with(soon), 60_000)).rejects.toThrow("longer than 2 ms");
   },
-  async "CloseOptions.timeout"(ms) {
+  async "CloseOptions.timeout"() {
     await using pool = await openPool({ workers: 1 });
     const ref = sleep.submit(60_000);
-    await pool.close({ drain: true, ...soon(ms) });
+    await pool.close({ drain: true, ...soon });
     await expect(pool.get(ref)).rejects.toThrow(TaskCancelledError);
   },
-  async "MapOptions.timeout"(ms) {
+  async "MapOptions.timeout"() {
     await using pool = await openPool({ workers: 1 });
-    await expect(pool.map(sleep, [60_000], soon(ms))).rejects.toThrow("longer than 2 ms");
+    await expect(pool.map(sleep, [60_000], soon)).rejects.toThrow("longer than 2 ms");
   },
-  async "ActorCallOptions.timeout"(ms) {
+  async "ActorCallOptions.timeout"() {
     await using _pool = await openPool({ workers: 1 });
     const counter = await Counter.create();
-    await expect(counter.with(soon(ms)).wait()).rejects.toThrow(TaskCancelledError);
+    await expect(counter.with(soon).wait()).rejects.toThrow(TaskCancelledError);
   },
-  async "TaskOptions.retryDelay"(ms) {
+  async "TaskOptions.retryDelay"() {
     await using pool = await openPool({ workers: 1 });
-    const retried = task(import.meta, "retried", () => 7, { [`retryDelay${ms}`]: "1.5s", code: true });
+    const retried = task(import.meta, "retried", () => 7, { retryDelay: "1.5s", code: true });
     expect(retried.options.retryDelayMs).toBe(1500);
     expect(await pool.run(retried)).toBe(7);
   },
@@ -202,18 +200,16 @@ const CASES: Record<string, (ms: Suffix) => unknown> = {
     const first = await pool.run(pidOf);
     await until(async () => (await pool.run(pidOf)) !== first);
   },
-  async "WorkerRange.idle"(ms) {
-    await using pool = await openPool({ workers: { max: 1, [`idle${ms}`]: "5ms" } });
+  async "WorkerRange.idle"() {
+    await using pool = await openPool({ workers: { max: 1, idle: "5ms" } });
     const pid = await pool.run(pidOf);
     await until(async () => !(await Bun.file(`/proc/${pid}/stat`).exists()));
   },
-  async "ConnectOptions.timeout"(ms) {
+  async "ConnectOptions.timeout"() {
     using folder = new TestFolder();
-    await expect(Pool.connect("main", { directory: folder.path, [`timeout${ms}`]: "5ms" })).rejects.toThrow(
-      "server answers",
-    );
+    await expect(Pool.connect("main", { directory: folder.path, timeout: "5ms" })).rejects.toThrow("server answers");
   },
-  async "ConnectOptions.reconnectTimeout"(ms) {
+  async "ConnectOptions.reconnectTimeout"() {
     using folder = new TestFolder();
     const modules = join(import.meta.dir, "..", "tasks");
     const server = await ServeProcess.start(folder.path, [
@@ -224,36 +220,20 @@ const CASES: Record<string, (ms: Suffix) => unknown> = {
       "--modules",
       modules,
     ]);
-    await using pool = await Pool.connect("main", { directory: folder.path, [`reconnectTimeout${ms}`]: "5ms" }).finally(
-      () => server[Symbol.asyncDispose](),
+    await using pool = await Pool.connect("main", { directory: folder.path, reconnectTimeout: "5ms" }).finally(() =>
+      server[Symbol.asyncDispose](),
     );
     await until(() => !pool.isConnected);
     await expect(pool.run(add, 1, 2)).rejects.toThrow("5 ms");
   },
 };
 
-const hasSuffix = ({ name }: Input) => name.endsWith("Ms");
-
 describe("a string is accepted by", () => {
-  const check = (path: string, ms: Suffix) =>
-    test(path + ms, async () => {
-      using warn = spyOn(process, "emitWarning");
-      await CASES[path]!(ms);
-      expect(warn.mock.calls.filter(([text]) => String(text).includes("has no option"))).toEqual([]);
-    });
-  for (const path of Object.keys(CASES)) check(path, "");
-  for (const path of pathsOf(publicInputs().filter(hasSuffix))) check(path.slice(0, -2), "Ms");
+  for (const [path, check] of Object.entries(CASES)) test(path, async () => void (await check()));
 });
 
-test("every option whose name ends in Ms is deprecated in favour of the name without it", () => {
-  const inputs = publicInputs().filter(hasSuffix);
-  expect(inputs).not.toBeEmpty();
-  expect(inputs.filter(({ name, deprecation }) => deprecation !== `Use \`${name.slice(0, -2)}\`.`)).toEqual([]);
-});
-
-test("if a duration is passed under both names, the deprecated one applies", () => {
-  const store = freshStore({ lockTimeout: "never", lockTimeoutMs: 1000 });
-  expect(() => store.getSync("missing", { timeout: "1h", timeoutMs: 0 })).toThrow(TimedOutError);
+test("no option has a unit of time in its name", () => {
+  expect(pathsOf(publicInputs().filter(({ name }) => name.endsWith("Ms")))).toEqual([]);
 });
 
 const takesUnit = ({ type }: Input) => /\b(Duration|Size)\b/.test(type);
@@ -280,14 +260,12 @@ test("no public time or size is typed as a plain number", () => {
 });
 
 test("each public time and size has a case above", () => {
-  const inputs = publicInputs().filter(input => takesUnit(input) && !hasSuffix(input) && !input.type.includes("{"));
+  const inputs = publicInputs().filter(input => takesUnit(input) && !input.type.includes("{"));
   expect(pathsOf(inputs).filter(path => !NOT_OPTIONS.test(path))).toEqual(Object.keys(CASES).sort());
 });
 
 test("a malformed string is refused with the name of its option", async () => {
   const store = freshStore();
-  await expect(store.get("missing", { timeoutMs: "5 parsecs" })).rejects.toThrow('timeoutMs is "5 parsecs"');
-  expect(() => store.put(1).export({ ttlMs: "5MiB" })).toThrow('ttlMs is "5MiB"');
   await expect(store.get("missing", { timeout: "5 parsecs" })).rejects.toThrow('timeout is "5 parsecs"');
   expect(() => store.put(1).export({ ttl: "5MiB" })).toThrow('ttl is "5MiB"');
   await expect(openPool({ maxMemory: "5s" })).rejects.toThrow(/"5s".*for maxMemory/);

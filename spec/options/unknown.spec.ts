@@ -1,10 +1,9 @@
-/** Every function that takes options warns once about each one that it does not know. */
-import { afterEach, beforeEach, describe, expect, type Mock, spyOn, test } from "bun:test";
+/** Every function that takes options refuses one that it does not know, and one with an invalid value. */
+import { describe, expect, test } from "bun:test";
 import * as flechette from "@uwdata/flechette";
 import Keyv from "keyv";
 import { createStorage } from "unstorage";
 import { useArrow } from "../../src/arrow/index.ts";
-import { MAX_WARNINGS, OptionNames } from "../../src/base/option-names.ts";
 import { Cache } from "../../src/cache/index.ts";
 import { Channel } from "../../src/channel/index.ts";
 import { connect } from "../../src/cluster/index.ts";
@@ -18,7 +17,7 @@ import {
   inspectSerializability,
 } from "../../src/codec/index.ts";
 import { SharedMap, SharedSet } from "../../src/collections/index.ts";
-import { NodeUnavailableError, Store } from "../../src/index.ts";
+import { InvalidArgumentError, NodeUnavailableError, Store } from "../../src/index.ts";
 import { KeyvPlasmid } from "../../src/keyv/index.ts";
 import { load, save } from "../../src/snapshot/index.ts";
 import { Lock, RateLimiter, Semaphore } from "../../src/sync/index.ts";
@@ -31,13 +30,6 @@ import { add, Counter } from "../tasks/defined.ts";
 import { pathsOf, publicInputs } from "./declarations.ts";
 
 cleanUpAfterEach();
-
-let warn: Mock<typeof process.emitWarning>;
-beforeEach(() => {
-  warn = spyOn(process, "emitWarning").mockImplementation(() => undefined);
-});
-afterEach(() => warn.mockRestore());
-const warnings = () => warn.mock.calls.map(([text]) => String(text));
 
 const temporary = { capacity: "16MiB", lifetime: "last-close", directory } as const;
 const openCache = () => Cache.open(freshName(), temporary);
@@ -52,7 +44,9 @@ async function within<T extends Disposable | AsyncDisposable>(opening: T | Promi
 
 async function withoutServer(open: (name: string, options: object) => Promise<unknown>, options: object) {
   using folder = new TestFolder();
-  await expect(open("main", { directory: folder.path, ...options })).rejects.toThrow(NodeUnavailableError);
+  await open("main", { directory: folder.path, ...options }).catch(error => {
+    if (!(error instanceof NodeUnavailableError)) throw error;
+  });
 }
 
 /** Calls each function with valid arguments and the additional options. */
@@ -76,20 +70,20 @@ const CALLS: Record<string, (options: object) => unknown> = {
   "Store.wait": options => freshStore().wait([], options),
   "Store.follow": options => freshStore().follow("name", options).return(),
   "Store.current": options => freshStore().current("name", options),
-  "Store.parse": options => within(freshStore(), store => store.parse(String(store.put(1)), options)),
+  "Store.parse": options => within(freshStore(), store => store.parse(String(store.put(1, { pin: true })), options)),
   "Store.objects": options => freshStore().objects(options),
   "Store.subscribe": options => freshStore().subscribe(options).return(),
   "Store.check": options => freshStore().check(options),
   "Store.trim": options => freshStore().trim({ unit: "bytes", ...options }),
   "ObjectRef.export": options => freshStore().put(1).export(options),
 
-  encode: options => encode(1, { ...options, buffers: [], code: true }),
+  encode: options => encode(1, { buffers: [], code: true, ...options }),
   encodeAsync: options => encodeAsync(new Blob(["text"]), options),
-  decode: options => decode(encode(1), { ...options, buffers: [], references: [] }),
+  decode: options => decode(encode(1), { buffers: [], references: [], ...options }),
   Encoder: options => new Encoder(options),
   Decoder: options => new Decoder(options),
   explain: options => explain(1, options),
-  inspectSerializability: options => inspectSerializability(1, { ...options, stream: null }),
+  inspectSerializability: options => inspectSerializability(1, { stream: null, ...options }),
   useArrow: options => useArrow(flechette, options),
   "SharedMap.from": options => SharedMap.from([], options),
   "SharedMap.fromAsync": options => SharedMap.fromAsync([], options),
@@ -131,10 +125,10 @@ const CALLS: Record<string, (options: object) => unknown> = {
 
   "Pool.open": async options => (await Pool.open(freshName(), { ...temporary, workers: 0, ...options })).close(),
   "Pool.connect": options => withoutServer(Pool.connect, options),
-  "Pool.close": options => within(openPool(), pool => pool.close(options)),
+  "Pool.close": options => within(openPool(), pool => pool.close({ drain: true, ...options })),
   connect: options => withoutServer(connect, options),
-  task: options => task(import.meta, "task", () => 1, { code: true, ...options }),
-  "Task.with": options => add.with(options),
+  task: options => within(openPool(), pool => pool.run(task(import.meta, "task", () => 1, { code: true, ...options }))),
+  "Task.with": options => within(openPool(), () => add.with(options).submit(1, 2)),
   "PoolClient.get": options => within(openPool(), pool => pool.get(add.submit(1, 2), options)),
   "PoolClient.map": options => within(openPool(), pool => pool.map(add as never, [], options)),
   "PoolClient.asCompleted": options => within(openPool(), pool => pool.asCompleted([add.submit(1, 2)], options).next()),
@@ -150,11 +144,40 @@ const CALLS: Record<string, (options: object) => unknown> = {
   workers: async options => (await Pool.open(freshName(), { ...temporary, workers: { max: 1, ...options } })).close(),
 };
 
-describe("an unknown option causes exactly one warning in", () => {
+/** The error of a call, or undefined if it succeeds. */
+const errorOf = (call: () => unknown) =>
+  Promise.try(call).then(
+    () => undefined,
+    (error: NodeJS.ErrnoException) => error,
+  );
+
+describe("an unknown option is refused, unless it is undefined, by", () => {
   for (const [path, call] of Object.entries(CALLS))
     test(path, async () => {
-      for (let i = 0; i < 2; i++) await call({ [`unknown to ${path}`]: 1 });
-      expect(warnings()).toEqual([expect.stringContaining(`has no option "unknown to ${path}"`)]);
+      const error = await errorOf(() => call({ colour: 1 }));
+      expect(error).toBeInstanceOf(InvalidArgumentError);
+      expect(error!.message).toContain('has no option "colour"');
+      await call({ colour: undefined });
+    });
+});
+
+/** Any value can be the reason for a retry. */
+const TAKES_ANYTHING = ["Job.retry error"];
+
+describe("no option accepts NaN or a symbol in", () => {
+  for (const [path, call] of Object.entries(CALLS))
+    test(path, async () => {
+      const { message } = (await errorOf(() => call({ colour: 1 })))!;
+      const accepted: string[] = [];
+      for (const name of /The options are (.*)\./.exec(message)![1]!.split(", ")) {
+        if (TAKES_ANYTHING.includes(`${path} ${name}`)) continue;
+        for (const value of [Number.NaN, Symbol("wrong")]) {
+          const error = await errorOf(() => call({ [name]: value }));
+          if (!/^ERR_PLASMID_(INVALID|BAD_NAME)$/.test(error?.code ?? ""))
+            accepted.push(`${name}: ${String(value)} ${error ?? ""}`);
+        }
+      }
+      expect(accepted).toEqual([]);
     });
 });
 
@@ -169,49 +192,78 @@ test("each public function with options has a case above", () => {
 
 test("an unknown option is noticed in a single call among many, at any position", () => {
   const store = freshStore();
-  for (let i = 0; i < 200; i++) store.put(1, { pin: false, ...(i === 101 && { late: 1 }) });
+  for (let i = 0; i < 200; i++) store.put(1, { pin: false, replace: false });
+  expect(() => store.put(1, { pin: false, late: 1 } as object)).toThrow('"late"');
+  expect(() => store.put(1, { pin: false, replace: "false" } as object)).toThrow('replace is "false"');
   const known = { maxObjects: 16, code: false, identity: true, checksum: false, convert: true, callSites: false };
-  freshStore({ ...known, mustExist: false, tenth: 1 } as object);
-  expect(warnings()).toEqual([expect.stringContaining('"late"'), expect.stringContaining('"tenth"')]);
+  expect(() => freshStore({ ...known, mustExist: false, tenth: 1 } as object)).toThrow('"tenth"');
 });
 
-test("the warning suggests the equivalent option, or another function", async () => {
+test("the error suggests the equivalent option, or another function", async () => {
   using cache = openCache();
   const store = freshStore();
-  for (const name of ["ttlMs", "TTL", "max_age", "tag", "constructor"]) cache.set("key", 1, { [name]: 10 });
-  for (const name of ["ttl", "timeoutMs", "overwrite"]) store.put(1, { [name]: 10 });
-  await cache.getOrSet("key", () => 1, { timeoutMs: 10 } as object);
-  task(import.meta, "timed", () => 1, { timeoutMs: 10 } as object);
-  expect(warnings()).toEqual([
+  const calls = [
+    ...["ttlMs", "TTL", "max_age", "tag", "constructor"].map(name => () => cache.set("key", 1, { [name]: 10 })),
+    ...["ttl", "timeoutMs", "overwrite"].map(name => () => store.put(1, { [name]: 10 })),
+    () => cache.getOrSet("key", () => 1, { timeoutMs: 10 } as object),
+    () => task(import.meta, "timed", () => 1, { timeoutMs: 10 } as object),
+    () => store.put(1, { ["x".repeat(10_000)]: 1 }),
+  ];
+  expect((await Promise.all(calls.map(errorOf))).map(error => error?.message)).toEqual([
     'cache.set has no option "ttlMs". Did you mean "ttl"?',
     'cache.set has no option "TTL". Did you mean "ttl"?',
     'cache.set has no option "max_age". Did you mean "ttl"?',
     'cache.set has no option "tag". Did you mean "tags"?',
-    'cache.set has no option "constructor". It is ignored; the options are ttl, grace, jitter, tags.',
+    'cache.set has no option "constructor". The options are ttl, grace, jitter, tags.',
     `put has no option "ttl". A store's objects do not expire. For values that do, use Cache from plasmid-store/cache.`,
     'put has no option "timeoutMs". To wait for space, use putAsync.',
     'put has no option "overwrite". Did you mean "replace"?',
     'cache.getOrSet has no option "timeoutMs". Did you mean "timeout"?',
     'task has no option "timeoutMs". Set it on the call: myTask.with({ timeout }).',
+    `put has no option "${"x".repeat(80)}…". The options are name, replace, pin, identity.`,
   ]);
+  expect([cache.has("key"), store.stats().objects]).toEqual([false, 0]);
 });
 
-test("the number and the length of the warnings are bounded", () => {
-  const names = new OptionNames("call", { known: 1 });
-  for (let i = 0; i < 2 * MAX_WARNINGS; i++) names.check({ [`${i}`.padEnd(10_000, "x")]: 1 });
-  expect(warnings()).toHaveLength(MAX_WARNINGS);
-  expect(warnings().at(-1)).toEndWith("Further unknown options are not reported.");
-  expect(warnings().filter(text => text.length > 200)).toEqual([]);
+test("an inherited option is checked like any other", async () => {
+  const store = freshStore();
+  await expect(store.get("missing", Object.create({ timeoutMs: 1 }))).rejects.toThrow('Did you mean "timeout"?');
+  await expect(store.get("missing", new AbortController().signal as object)).rejects.toThrow(InvalidArgumentError);
 });
 
-test("inherited properties, and what the integrations pass on, cause no warning", async () => {
-  await freshStore().get([], new AbortController());
-  const keyv = new Keyv({ store: new KeyvPlasmid({ name: freshName(), ...temporary }), namespace: "users", ttl: 1000 });
+test("an AbortController serves as { signal } wherever a call waits", async () => {
+  const store = freshStore({ capacity: "1MiB" });
+  using _full = store.put(new Uint8Array(700_000));
+  using _lock = await Lock.acquire(store, "lock");
+  using channel = Channel.open(store, "channel", { capacity: 1 });
+  await channel.send(1);
+  const controller = new AbortController();
+  const waits = [
+    store.get("missing", controller),
+    store.wait(["missing"], controller),
+    store.putAsync(new Uint8Array(700_000), controller),
+    store.allocateAsync(Uint8Array, 700_000, controller),
+    store.updateAsync("name", () => new Uint8Array(700_000), controller),
+    Lock.acquire(store, "lock", controller),
+    Lock.acquire(store, "lock", controller),
+    channel.send(2, controller),
+  ].map(wait => errorOf(() => wait));
+  controller.abort();
+  expect((await Promise.all(waits)).map(error => error?.code)).toEqual(waits.map(() => "ERR_PLASMID_ABORTED"));
+});
+
+test("the adapters pass on none of the options of their hosts", async () => {
+  const keyv = new Keyv({
+    store: new KeyvPlasmid({ name: freshName(), ...temporary }),
+    namespace: "users",
+    ttl: 3_600_000,
+  });
   await keyv.set("key", 1);
+  expect(await keyv.get("key")).toBe(1);
   await keyv.disconnect();
   const mount = { driver: "plasmid-store/unstorage", name: freshName(), ...temporary };
   const storage = createStorage({ driver: plasmidDriver(mount) });
-  await storage.setItem("key", 1, { ttl: 1, headers: {} });
+  await storage.setItem("key", 1, { ttl: 3600, headers: {} });
+  expect(await storage.getItem("key")).toBe(1);
   await storage.dispose();
-  expect(warnings()).toEqual([]);
 });

@@ -22,8 +22,6 @@ cleanUpAfterEach();
 
 const restore = new DisposableStack();
 beforeAll(() => {
-  // Many wrong options only cause a warning.
-  restore.use(spyOn(process, "emitWarning").mockImplementation(() => undefined));
   restore.use(spyOn(console, "log").mockImplementation(() => undefined));
   // For the stores that are opened without their options.
   const before = process.env.PLASMID_DIRECTORY;
@@ -133,7 +131,6 @@ test("stores", async () => {
       pin: ["one"],
       unpin: ["one"],
       touch: ["one"],
-      refresh: ["one"],
       free: ["one"],
       objects: [OPTIONS],
       holders: ["one"],

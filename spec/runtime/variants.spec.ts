@@ -9,10 +9,6 @@ type Fits<Bun, Node extends Partial<Bun>> = [Bun, Node];
 export type Variants = [
   Fits<typeof import("../../src/runtime/values/hex.ts"), typeof import("../../src/runtime/values/hex.node.ts")>,
   Fits<
-    typeof import("../../src/runtime/values/text-decoder.ts"),
-    typeof import("../../src/runtime/values/text-decoder.node.ts")
-  >,
-  Fits<
     Omit<typeof import("../../src/runtime/context/await-flow.ts"), "FlowPromise">,
     typeof import("../../src/runtime/context/await-flow.node.ts")
   >,
@@ -61,8 +57,8 @@ export type Variants = [
     typeof import("../../src/runtime/context/no-context.node.ts")
   >,
   Fits<
-    typeof import("../../src/runtime/values/normalized-source.ts"),
-    typeof import("../../src/runtime/values/normalized-source.node.ts")
+    typeof import("../../src/runtime/values/object-set.ts"),
+    typeof import("../../src/runtime/values/object-set.node.ts")
   >,
   Fits<
     typeof import("../../src/runtime/values/object-size.ts"),

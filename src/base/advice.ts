@@ -1,9 +1,13 @@
-/** What to do about an error, worded separately for API callers, command-line users and HTTP clients. */
+/** What to do about an error, worded separately for the users of a Store, a Cache, the command line and HTTP. */
 interface Advice {
   readonly api: string;
+  readonly cache?: string;
   readonly cli?: string;
   readonly http?: string;
 }
+
+/** A cache's store is named with this prefix followed by the cache's name. */
+export const CACHE_PREFIX = "cache/";
 
 /**
  * Advice that differs by audience, keyed by the error's `code`, which survives the trip from another thread or process.
@@ -39,20 +43,34 @@ export const ADVICE = {
     cli: "A client freed it: use its name, which may now refer to a replacement.",
     http: "A client freed it: use its name, which may now refer to a replacement.",
   },
+  ERR_PLASMID_LOST: {
+    api: "Put it again, and keep its ref or give it a name. The string of a ref does not hold its object, unless it is from ref.export().",
+    cache: "A cache cannot hold a ref of another store: cache its value, or the string of ref.export().",
+    cli: "Put it again under a name, or pin it: the string of a ref does not hold its object.",
+    http: "PUT it again under a name, or pin it: the string of a ref does not hold its object.",
+  },
   ERR_PLASMID_STORE_FULL: {
-    api: "Drop refs and views, unpin or free objects, or raise the capacity with resize().",
-    cli: "Remove or unpin objects, or raise the capacity with `plasmid resize`.",
-    http: "DELETE or unpin objects, or raise the capacity with `plasmid resize`.",
+    api: "Drop refs and views, free or unpin objects, keep what may be evicted with { pin: false } or in a Cache, or raise the capacity with resize().",
+    cache: "Drop the arrays that were read from the cache, or raise its capacity with `plasmid resize`.",
+    cli: "Remove or unpin objects, put what may be evicted with --no-pin, or raise the capacity with `plasmid resize`.",
+    http: "DELETE or unpin objects, PUT what may be evicted with ?pin=false, or raise the capacity with `plasmid resize`.",
   },
   ERR_PLASMID_TABLE_FULL: {
-    api: "Drop refs, create the store with a larger maxObjects, or raise the capacity with resize(), which also raises the object limit.",
+    api: "Drop refs, free objects, keep what may be evicted with { pin: false } or in a Cache, create the store with a larger maxObjects, or raise the capacity with resize(), which also raises the object limit.",
+    cache: "Create the cache with a larger maxObjects, or run `plasmid resize`, which also raises the object limit.",
     cli: "Remove objects, or run `plasmid resize`, which also raises the object limit (maxObjects).",
     http: "DELETE objects, or run `plasmid resize`, which also raises the object limit (maxObjects).",
   },
   ERR_PLASMID_CAPACITY: {
     api: "Open it without a capacity to accept the existing one, or change it with resize().",
+    cache: "Open it without a capacity to accept the existing one, or change it with `plasmid resize`.",
     cli: "Omit the capacity to accept the existing one, or change it with `plasmid resize`.",
     http: "Omit the capacity to accept the existing one, or change it with `plasmid resize`.",
+  },
+  ERR_PLASMID_CLIENTS_FULL: {
+    api: "Close it in another process, or destroy it and create it with a larger maxClients.",
+    cli: "Stop one of them. To raise the limit, the application must create the store with a larger maxClients.",
+    http: "Stop one of them. To raise the limit, the application must create the store with a larger maxClients.",
   },
   ERR_PLASMID_CORRUPT: {
     api: "Keep the file for a bug report, then call Store.destroy().",
@@ -64,6 +82,12 @@ export const ADVICE = {
     cli: "`plasmid ls` shows the pin counts.",
     http: "Remove each pin only once; GET .../objects shows the pin counts.",
   },
+  // Applies only to a message that holds code.
+  ERR_PLASMID_DECODE: {
+    api: "unless you allow it: decode(bytes, { code: true }), Store.open(name, { code: true }), if you trust its sender",
+    cli: "by the command line: read it with the library",
+    http: "by the server: read it with the library",
+  },
   // Applies only to a missing Arrow library. Other invalid arguments have the same advice for every audience.
   ERR_PLASMID_INVALID: {
     api: 'Choose one before reading: import { useArrow } from "plasmid-store/arrow"; useArrow(await import("apache-arrow")).',
@@ -72,13 +96,23 @@ export const ADVICE = {
   },
 } as const satisfies Record<string, Advice>;
 
+function adviceOf(code: unknown): Advice | undefined {
+  return (ADVICE as Record<string, Advice | undefined>)[String(code)];
+}
+
+/** Rewords the API advice in `text` if the store is a cache's, because a Cache lacks most methods of a Store. */
+export function adviceForStore(text: string, code: string, store: string | undefined): string {
+  const advice = String(store).startsWith(CACHE_PREFIX) ? adviceOf(code) : undefined;
+  return advice?.cache === undefined ? text : text.replace(advice.api, advice.cache);
+}
+
 /** Returns the error's message with its API advice, and that of any quoted cause, reworded for `audience`. */
 export function messageFor(error: Error, audience: "cli" | "http"): string {
   let { message } = error;
   const seen = new Set<Error>();
   for (let link: unknown = error; link instanceof Error && !seen.has(link); link = link.cause) {
     seen.add(link);
-    const advice = (ADVICE as Record<string, Advice | undefined>)[String((link as { code?: unknown }).code)];
+    const advice = adviceOf((link as { code?: unknown }).code);
     const text = advice?.[audience];
     if (text !== undefined) message = message.replace(advice!.api, () => text);
   }

@@ -1,6 +1,5 @@
 import { inspect } from "../runtime/values/values.ts";
 import { type FailureContext, InvalidArgumentError } from "./errors.ts";
-import type { OptionNames } from "./option-names.ts";
 
 const MAX_SHOWN_LENGTH = 80;
 
@@ -36,7 +35,23 @@ export function checkChoice(value: unknown, name: string, choices: readonly stri
   throw new InvalidArgumentError(`${name} is ${showValue(value)}`, context, `use "${choices.join('" or "')}"`);
 }
 
-/** Adds the code of InvalidArgumentError to a TypeError or RangeError, whose class released callers may test. */
+/** @throws InvalidArgumentError if `value` is not a function */
+export function checkFunction(value: unknown, name: string, context?: FailureContext): void {
+  if (typeof value !== "function")
+    throw new InvalidArgumentError(`${name} is ${showValue(value)}`, context, "pass a function");
+}
+
+/** @throws InvalidArgumentError if `value` is not a string */
+export function checkString(value: unknown, name: string): void {
+  if (typeof value !== "string") throw new InvalidArgumentError(`${name} is ${showValue(value)}`, {}, "pass a string");
+}
+
+/** Returns `value` if it is an integer of at least 0, or Infinity. @throws InvalidArgumentError otherwise */
+export function checkLimit(value: number, name: string): number {
+  return value === Infinity ? value : checkInteger(value, name, 0);
+}
+
+/** Adds the code of InvalidArgumentError to a TypeError or RangeError. */
 export function asInvalid(error: Error): Error {
   return Object.assign(error, { code: "ERR_PLASMID_INVALID" });
 }
@@ -56,53 +71,24 @@ export function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
-/** Bounds `warned`, because some subjects contain a name that the program chose. */
-const MAX_SUBJECTS = 4096;
-
-const warned = new Set<string>();
-
-/** Emits a warning once per `subject`, which is also its default text. Used for bad arguments that earlier releases accepted and so must not throw. */
-export function warnOnce(subject: string, text = () => subject, code?: string): void {
-  if (warned.has(subject) || warned.size >= MAX_SUBJECTS) return;
-  warned.add(subject);
-  process.emitWarning(text(), "PlasmidWarning", code);
-}
-
-/** Warns once that a store or channel that already existed has not adopted some options. `unmet` lists them. */
-export function warnNotAdopted(what: string, unmet: string): void {
-  const text =
-    `${what} already exists, and cannot adopt all options: ${unmet}. ` +
-    "State the same options in every process that may be the first to open it.";
-  warnOnce(text, () => text, "PLASMID_NOT_ADOPTED");
-}
-
 /**
- * Warns if a string or array was passed instead of an options object. Numbers are allowed, because `values.map(encode)`
- * passes the index. Also warns about options that are not in `names`.
- */
-export function checkOptions(options: unknown, example: string, names: OptionNames): void {
-  if (options === undefined || options === null || typeof options === "number") return;
-  if (isOptions(options)) names.check(options);
-  else warnIgnoredOptions(options, example);
-}
-
-export function warnIgnoredOptions(options: unknown, example: string): void {
-  warnOnce(example, () => `The options are ${showValue(options)}, and are ignored. Pass an object such as ${example}.`);
-}
-
-/**
- * Strict version of `checkOptions`, for APIs added after the first release: rejects anything but an object.
+ * Checks that `options`, if given, is an object with only the options in `names`. Call it before changing anything.
  *
+ * @param example valid options, for the error message
+ * @param names an `OptionNames`
+ * @param isCallback whether the caller may be a callback of `map`, as in `values.map(encode)`, which passes an index
  * @throws InvalidArgumentError
  */
-export function checkOptionsStrict(options: unknown, example: string, names: OptionNames): void {
+export function checkOptions(
+  options: unknown,
+  example: string,
+  names: { check(options: object): void },
+  isCallback = false,
+): void {
   if (options === undefined || options === null) return;
-  if (isOptions(options)) names.check(options);
-  else throw new InvalidArgumentError(`the options are ${showValue(options)}`, {}, `pass an object such as ${example}`);
-}
-
-export function isOptions(options: unknown): options is object {
-  return typeof options === "object" && options !== null && !(Symbol.iterator in options);
+  if (typeof options === "object" && !(Symbol.iterator in options)) names.check(options);
+  else if (!(isCallback && isCount(options)))
+    throw new InvalidArgumentError(`the options are ${showValue(options)}`, {}, `pass an object such as ${example}`);
 }
 
 export function isPlainObject(value: unknown): value is Record<string, unknown> {

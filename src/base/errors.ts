@@ -1,4 +1,4 @@
-import { ADVICE } from "./advice.ts";
+import { ADVICE, adviceForStore } from "./advice.ts";
 import { errorName, nameErrors, recognizeErrors } from "./error-names.ts";
 import * as exported from "./errors.ts";
 import { hideOwnFrames } from "./package-root.ts";
@@ -75,7 +75,8 @@ export abstract class StoreError extends PlasmidError {
 
   constructor(code: string, what: string, context: FailureContext = {}, advice = "") {
     const options = context.cause === undefined ? undefined : { cause: context.cause };
-    super(code, [withLocation(what, context), advice].filter(Boolean).map(toSentence).join(" "), options);
+    const parts = [withLocation(what, context), adviceForStore(advice, code, context.store)];
+    super(code, parts.filter(Boolean).map(toSentence).join(" "), options);
     this.store = context.store;
     this.object = context.object;
   }
@@ -107,7 +108,7 @@ function withLocation(what: string, { store, object }: FailureContext): string {
 }
 
 /** Matches a leading option or function name, which must not be capitalized: "owner is 5", "maxClients is 0". */
-const LEADING_NAME = /^(?:(?!this|that|there|it|nothing)[a-z]+ is |[a-z]+[^a-z ,])/;
+const LEADING_NAME = /^(?:(?!this|that|there|it|nothing)[a-z]+ (?:is|has no option) |[a-z]+[^a-z ,])/;
 
 /** Capitalizes a fragment and adds a period. The C core's messages have neither. */
 function toSentence(text: string): string {
@@ -210,8 +211,8 @@ export class DraftBusyError extends withCode(
 export class FreedError extends withCode("ERR_PLASMID_FREED", ADVICE.ERR_PLASMID_FREED.api) {}
 
 /**
- * The object is not in the store: it was evicted or aborted, or it never existed. Put it again, and retain it with a
- * ref or a pin.
+ * The object is not in the store: nothing held it, it was aborted, or it never existed. Keep its ref, give it a name, or
+ * pass on the string of `ref.export()`.
  *
  * @example
  * ```ts
@@ -221,14 +222,11 @@ export class FreedError extends withCode("ERR_PLASMID_FREED", ADVICE.ERR_PLASMID
  * await store.get(ref); // throws an ObjectLostError
  * ```
  */
-export class ObjectLostError extends withCode(
-  "ERR_PLASMID_LOST",
-  "Put the object again. A ref, a pin or a container keeps it in the store.",
-) {}
+export class ObjectLostError extends withCode("ERR_PLASMID_LOST", ADVICE.ERR_PLASMID_LOST.api) {}
 
 /**
- * The object does not fit, even after eviction, spilling and garbage collection. Release refs and views, unpin or free
- * objects, or call `store.resize`.
+ * The object does not fit, even after eviction, spilling and garbage collection. Release refs and views, free named
+ * objects or put them with `pin: false`, or call `store.resize`.
  *
  * @example `store.allocate(Float64Array, 1e8); // throws a StoreFullError in a small store`
  */
@@ -253,13 +251,14 @@ export class StoreFullError extends StoreError {
     largest = 0,
     holders: readonly HolderSummary[] = [],
     share?: { quota: number; charged: number },
+    names = "",
   ) {
     super(
       "ERR_PLASMID_STORE_FULL",
       // `bytes` is 0 if a fetch from another node failed, because only the server knows that object's size.
       bytes === 0 ? what : `${what}: ${describeShortage(formatBytes(bytes), formatBytes(largest))}`,
       context,
-      `${describeHolders(holders)}${ADVICE.ERR_PLASMID_STORE_FULL.api}`,
+      `${names}${describeHolders(holders)}${ADVICE.ERR_PLASMID_STORE_FULL.api}`,
     );
     this.bytes = bytes;
     this.largest = largest;
@@ -280,8 +279,13 @@ export class TableFullError extends StoreError {
   /** What each process holds in the store. */
   readonly holders: readonly HolderSummary[];
 
-  constructor(what: string, context: FailureContext = {}, holders: readonly HolderSummary[] = []) {
-    super("ERR_PLASMID_TABLE_FULL", what, context, `${describeHolders(holders)}${ADVICE.ERR_PLASMID_TABLE_FULL.api}`);
+  constructor(what: string, context: FailureContext = {}, holders: readonly HolderSummary[] = [], names = "") {
+    super(
+      "ERR_PLASMID_TABLE_FULL",
+      what,
+      context,
+      `${names}${describeHolders(holders)}${ADVICE.ERR_PLASMID_TABLE_FULL.api}`,
+    );
     this.holders = holders;
   }
 }
@@ -315,11 +319,8 @@ function describeHolders(holders: readonly HolderSummary[]): string {
   return clauses.length === 0 ? "" : `Held objects: ${clauses.join("; ")}. `;
 }
 
-/** The store has reached its client limit. Close it in another process, or create it with a larger `maxClients`. */
-export class ClientsFullError extends withCode(
-  "ERR_PLASMID_CLIENTS_FULL",
-  "Close the store in another process, or create it with a larger maxClients.",
-) {}
+/** The store has reached its client limit. Close it in another process, or create it anew with a larger `maxClients`. */
+export class ClientsFullError extends withCode("ERR_PLASMID_CLIENTS_FULL", ADVICE.ERR_PLASMID_CLIENTS_FULL.api) {}
 
 /**
  * A live process, perhaps a stopped one, has held the store's lock for longer than `lockTimeout`. Resume or kill that
@@ -342,11 +343,8 @@ export class RetiredError extends withCode(
 /** The caller would wait for itself: it requested a lock that it holds, or a value that it is computing. */
 export class DeadlockError extends withCode("ERR_PLASMID_DEADLOCK") {}
 
-/** The file is not a valid store, or its owner, mode or directory is unsafe. Remove it if it does not belong there. */
-export class BadSegmentError extends withCode(
-  "ERR_PLASMID_BAD_SEGMENT",
-  "Check the file, and remove it if it does not belong there.",
-) {}
+/** The file is not a valid store, or its owner, mode or directory is unsafe. Only its owner can use a store. */
+export class BadSegmentError extends withCode("ERR_PLASMID_BAD_SEGMENT") {}
 
 /**
  * An incompatible version of Plasmid created the store or a record in it, has the store open, or runs at the other end
@@ -354,7 +352,7 @@ export class BadSegmentError extends withCode(
  */
 export class VersionError extends withCode(
   "ERR_PLASMID_VERSION",
-  "Use the same version of plasmid everywhere. A newer version converts the store once no older one has it open.",
+  "Use the same release of plasmid-store everywhere.",
 ) {}
 
 /**

@@ -1,10 +1,10 @@
+import { showValue } from "./arguments.ts";
+import { InvalidArgumentError } from "./errors.ts";
+
 /** Maximum edit distance at which a name still counts as a typo. */
 const MAX_EDIT_DISTANCE = 2;
 
-/** Each function warns about at most this many options, in case a program passes data as options. */
-export const MAX_WARNINGS = 256;
-
-/** Longer names are truncated, both in the warning and in memory. */
+/** Longer names are truncated in the error message. */
 const MAX_NAME_LENGTH = 80;
 
 /** The number of positions for which `check` remembers the last name. */
@@ -15,10 +15,11 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   ttl: ["maxage", "expire", "expires", "expiresin", "expiry", "timetolive"],
   grace: ["stalewhilerevalidate", "swr"],
   signal: ["abortsignal"],
-  directory: ["dir", "folder", "path"],
+  directory: ["dir", "directories", "folder", "folders", "path"],
   capacity: ["size", "maxsize"],
   replace: ["overwrite"],
   retries: ["retry", "maxretries"],
+  entry: ["key"],
   limit: ["max", "points"],
   window: ["duration", "interval"],
 };
@@ -26,80 +27,87 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
 /** Advice for options that a function lacks, by their stems. */
 type Hints = Readonly<Record<string, string>>;
 
-/** One property per option. `"or Ms"` also accepts the deprecated name of a duration, which advice never suggests. */
-type Table<Name> = { [N in Exclude<Name & string, `${string}Ms`>]: `${N}Ms` extends Name ? "or Ms" : 1 };
+/** How `check` treats a value. Those of options that are not booleans are checked where they are read. */
+type Kind = 1 | "boolean";
 
-/** The options of one function. Warns once about each unknown option; throwing would break existing callers. */
+/** One property per option. */
+type Table<Options> = { [N in keyof Options & string]: NonNullable<Options[N]> extends boolean ? "boolean" : 1 };
+
+/** The options of one function. */
 export class OptionNames<Options extends object = object> {
   readonly #call: string;
-  readonly #table: object;
-  readonly #names: ReadonlySet<string>;
+  readonly #kinds: ReadonlyMap<string, Kind>;
   readonly #hints: Hints;
-  readonly #warned = new Set<string>();
   /** The last name checked at each position. Most calls repeat them, and a comparison is cheaper than a lookup. */
-  readonly #recent: string[];
+  readonly #recent: (readonly [name: string, kind: Kind])[];
 
   /** @param table lists every option, so that the compiler reports a missing one */
-  constructor(call: string, table: Table<keyof Options>, hints: Hints = {}) {
-    const list = Object.entries(table).flatMap(([name, kind]) => (kind === 1 ? name : [name, `${name}Ms`]));
+  constructor(call: string, table: Table<Options>, hints: Hints = {}) {
+    const entries = Object.entries<Kind>(table);
     this.#call = call;
-    this.#table = table;
-    this.#names = new Set(list);
+    this.#kinds = new Map(entries);
     this.#hints = hints;
-    this.#recent = new Array(RECENT_NAMES).fill(list[0]);
+    this.#recent = new Array(RECENT_NAMES).fill(entries[0]);
   }
 
   /** Returns the options of another function, which accepts these and `more`. */
   extend<All extends Options>(
     call: string,
-    more: Table<Exclude<keyof All, keyof Options>>,
+    more: Table<Omit<All, keyof Options>>,
     hints = this.#hints,
   ): OptionNames<All> {
-    return new OptionNames<All>(call, { ...this.#table, ...more } as object as Table<keyof All>, hints);
+    return new OptionNames<All>(call, { ...Object.fromEntries(this.#kinds), ...more } as object as Table<All>, hints);
   }
 
-  /** Copies the known options, so that passing them on causes no second warning about the others. */
+  /** Copies these options from those of a function that accepts more. */
   pick(options: Options): Options {
-    return Object.fromEntries(Object.entries(options).filter(([name]) => this.#names.has(name))) as Options;
+    const entries = Array.from(this.#kinds.keys(), name => [name, Reflect.get(options, name)]);
+    return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
   }
 
+  /** @throws InvalidArgumentError for an unknown option, or a boolean one with a value of another type */
   check(options: object): void {
-    const recent = this.#recent;
     let position = 0;
     for (const name in options) {
-      if (position >= RECENT_NAMES || name !== recent[position]) this.#checkName(options, name, position);
+      const recent = position < RECENT_NAMES ? this.#recent[position] : undefined;
+      const kind = recent !== undefined && recent[0] === name ? recent[1] : this.#lookUp(name, position);
       position++;
+      if (kind === 1) continue;
+      const value = (options as Record<string, unknown>)[name];
+      // An undefined value asks for nothing, whatever its name.
+      if (value === undefined) continue;
+      if (kind === undefined) this.#checkUnknown(options, name, value);
+      else if (typeof value !== "boolean" && value !== null)
+        throw new InvalidArgumentError(`${name} is ${showValue(value)}`, {}, "use true or false");
     }
   }
 
-  /** Emits a warning, at most once per option. */
-  warnOnce(name: string, text: () => string): void {
-    if (this.#warned.has(name) || this.#warned.size >= MAX_WARNINGS) return;
-    this.#warned.add(name);
-    const isLast = this.#warned.size === MAX_WARNINGS;
-    process.emitWarning(text() + (isLast ? " Further unknown options are not reported." : ""), "PlasmidWarning");
+  #lookUp(name: string, position: number): Kind | undefined {
+    const kind = this.#kinds.get(name);
+    if (kind !== undefined && position < RECENT_NAMES) this.#recent[position] = [name, kind];
+    return kind;
   }
 
-  #checkName(options: object, name: string, position: number): void {
-    if (this.#names.has(name)) {
-      if (position < RECENT_NAMES) this.#recent[position] = name;
-    } else if (Object.hasOwn(options, name)) {
-      // Inherited properties are not reported, such as `abort` if an AbortController serves as `{ signal }`.
-      this.#warnUnknown(name.length > MAX_NAME_LENGTH ? `${name.slice(0, MAX_NAME_LENGTH)}…` : name);
-    }
-  }
-
-  #warnUnknown(name: string): void {
-    this.warnOnce(name, () => `${this.#call} has no option ${JSON.stringify(name)}. ${this.#adviceFor(name)}`);
+  #checkUnknown(options: object, name: string, value: unknown): void {
+    // Neither a method, such as `abort` if an AbortController serves as `{ signal }`, nor what all objects inherit.
+    if (!Object.hasOwn(options, name) && (typeof value === "function" || name in Object.prototype)) return;
+    const shown = name.length > MAX_NAME_LENGTH ? `${name.slice(0, MAX_NAME_LENGTH)}…` : name;
+    throw new InvalidArgumentError(`${this.#call} has no option ${JSON.stringify(shown)}`, {}, this.#adviceFor(shown));
   }
 
   #adviceFor(name: string): string {
     const stem = stemOf(name);
     if (Object.hasOwn(this.#hints, stem)) return this.#hints[stem]!;
-    const names = Object.keys(this.#table);
-    const meant = names.find(known => stemOf(known) === stem) ?? names.find(known => isTypo(stem, stemOf(known)));
-    return meant === undefined ? `It is ignored; the options are ${names.join(", ")}.` : `Did you mean "${meant}"?`;
+    const names = [...this.#kinds.keys()];
+    const meant = meantName(name, names);
+    return meant === undefined ? `The options are ${names.join(", ")}.` : `Did you mean "${meant}"?`;
   }
+}
+
+/** Returns the one of `names` that `name` is another spelling, a synonym or a typo of. */
+export function meantName(name: string, names: readonly string[]): string | undefined {
+  const stem = stemOf(name);
+  return names.find(known => stemOf(known) === stem) ?? names.find(known => isTypo(stem, stemOf(known)));
 }
 
 /** Reduces equivalent names to one form, without case, separators or a unit: `ttlMs`, `TTL` and `max_age` to `ttl`. */

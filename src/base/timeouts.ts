@@ -41,6 +41,10 @@ export const DEFAULT_TIMEOUTS = {
   bundleStartMs: 30_000,
   /** Time limit for importing the module of a task that has a `timeout`. A longer `timeout` raises the limit. */
   importMs: 30_000,
+  /** How long a closing pool or a disposed actor waits for its calls by default. */
+  closeMs: 30_000,
+  /** A closing pool stops waiting for the reader of a stream that has not asked for a value for this long. */
+  idleReaderMs: 3000,
   /** How long an actor's dispose method may take before the actor is stopped by force. */
   actorDisposeMs: 5000,
   /** A caller is warned once its call has waited this long for what actors hold. */

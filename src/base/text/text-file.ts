@@ -1,21 +1,40 @@
 import { toHex } from "../../runtime/values/hex.ts";
-import {
-  type Decoder,
-  type DecoderOptions,
-  INCOMPLETE_ENCODINGS,
-  standardDecoder,
-} from "../../runtime/values/text-decoder.ts";
+import { partitionPoint } from "../arrays/binary-search.ts";
 import { attempt } from "../attempt.ts";
+
+/** Node.js's own decoders of legacy encodings differ from the Encoding Standard. Loading this takes 10 ms. */
+const library = () => require("@exodus/bytes/encoding.js") as typeof import("@exodus/bytes/encoding.js");
 
 /** A name that `encodingNamed` returns, or "latin1", which TextDecoder would take for Windows-1252. */
 type Encoding = string;
+
+interface Decoder {
+  readonly encoding: Encoding;
+  decode(bytes: Uint8Array, options?: { stream: boolean }): string;
+}
+
+const STREAM = { stream: true };
+/** No byte-order mark starts with a lower byte, except that of UTF-32BE. */
+const MIN_MARK_BYTE = 0xef;
 
 /** The bytes are not valid in the encoding that was assumed. */
 export class EncodingError extends TypeError {}
 
 /** Returns the standard name of an encoding such as "cp1252", or undefined if it is unknown. */
 export function encodingNamed(label: string): Encoding | undefined {
-  return attempt(() => new TextDecoder(label as Bun.Encoding).encoding);
+  return attempt(() => decoderOf(label === "latin1" ? "windows-1252" : label).encoding);
+}
+
+/** Returns the encoding of the byte-order mark, or else `declared`. */
+export function encodingOf(head: Uint8Array, declared: Encoding = "utf-8"): Encoding {
+  return (head[0]! >= MIN_MARK_BYTE && library().getBOMEncoding(head)) || declared;
+}
+
+export function decoderOf(encoding: Encoding, options?: { fatal?: boolean; ignoreBOM?: boolean }): Decoder {
+  // The library itself calls the runtime for UTF-8, so most commands need not load it.
+  if (encoding === "utf-8") return new TextDecoder("utf-8", options);
+  if (encoding === "latin1") return { encoding, decode: library().isomorphicDecode };
+  return new (library().TextDecoder)(encoding as Bun.Encoding, options);
 }
 
 /**
@@ -25,8 +44,16 @@ export function encodingNamed(label: string): Encoding | undefined {
  * @throws TypeError with the line, if the bytes are not valid text
  */
 export function decodeText(bytes: Uint8Array): string {
-  const encoding = checkedEncodingOf(bytes);
-  return decode(decoderOf(encoding, { fatal: true }), bytes, 1, false);
+  return decodeStrictly(fileDecoder(bytes), bytes).replaceAll("\r\n", "\n");
+}
+
+/** Decodes a whole input with a fatal decoder. @throws EncodingError */
+export function decodeStrictly(decoder: Decoder, bytes: Uint8Array): string {
+  try {
+    return decoder.decode(bytes);
+  } catch (error) {
+    throw error instanceof TypeError ? invalidText(decoder.encoding, 1, "", bytes) : error;
+  }
 }
 
 /**
@@ -39,67 +66,65 @@ export async function* decodeTextStream(
   declared?: Encoding,
 ): AsyncGenerator<string> {
   let decoder: Decoder | undefined;
-  let rest: Uint8Array = new Uint8Array(0);
   let line = 1;
-  let isStart = true;
+  /** The text that has not been yielded yet, such as a CR that may start a CRLF. */
+  let text = "";
+  /** The last bytes that were decoded, among which an invalid character may start. */
+  let recent: Uint8Array = new Uint8Array(0);
+  const decode = (bytes: Uint8Array, stream: boolean, startsCharacter: boolean): string => {
+    const { encoding } = decoder!;
+    try {
+      return decoder!.decode(bytes, { stream });
+    } catch {
+      const begun = encoding === "utf-8" ? Buffer.concat([lastSequence(recent), bytes]) : undefined;
+      throw invalidText(encoding, line, text, startsCharacter ? bytes : begun);
+    } finally {
+      recent = Buffer.concat([recent, bytes.subarray(-4)]).subarray(-4);
+    }
+  };
   for await (const chunk of chunks) {
-    decoder ??= decoderOf(checkedEncodingOf(chunk, declared), { fatal: true, ignoreBOM: true });
-    const bytes = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
-    const end = completeLength(bytes, decoder.encoding);
-    // UTF is cut between characters, so it needs no streaming mode, which is slower. Other encodings need it:
-    // they have characters of several bytes, and without it Node.js 24.0 decodes Windows-1252 as Latin-1.
-    const text = decode(decoder, bytes.subarray(0, end), line, !decoder.encoding.startsWith("utf-"));
-    rest = bytes.subarray(end);
-    line += countLineBreaks(text);
-    yield isStart && text.startsWith("\ufeff") ? text.slice(1) : text;
-    isStart &&= end === 0;
+    let at = 0;
+    // Finish the character that the previous chunk may have begun, so that `invalidText` can decode the rest again.
+    if (decoder !== undefined)
+      for (const { length } = text; text.length === length && at < chunk.length; at++)
+        text += decode(chunk.subarray(at, at + 1), true, false);
+    decoder ??= fileDecoder(chunk, declared);
+    text += decode(chunk.subarray(at), true, true);
+    const end = text.endsWith("\r") ? text.length - 1 : text.length;
+    const lines = text.slice(0, end).replaceAll("\r\n", "\n");
+    text = text.slice(end);
+    line += countLineBreaks(lines);
+    yield lines;
   }
-  const text = decoder === undefined ? "" : decode(decoder, rest, line, false);
-  yield isStart && text.startsWith("\ufeff") ? text.slice(1) : text;
+  yield decoder === undefined ? "" : text + decode(new Uint8Array(0), false, false);
 }
 
-export function decoderOf(encoding: Encoding, options?: DecoderOptions): Decoder {
-  if (encoding !== "latin1") return standardDecoder(encoding, options);
-  return { encoding, decode: bytes => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1") };
+/** Returns the multi-byte sequence of UTF-8, complete or not, with which `bytes` end. */
+function lastSequence(bytes: Uint8Array): Uint8Array {
+  const start = bytes.findLastIndex(byte => byte < 0x80 || byte >= 0xc0);
+  return bytes.subarray(bytes[start]! >= 0xc0 ? start : bytes.length);
 }
 
-/** Returns the length of a chunk without a last character that the next chunk may continue, such as the CR of a CRLF. */
-function completeLength(bytes: Uint8Array, encoding: Encoding): number {
-  const { length } = bytes;
-  if (encoding === "utf-8")
-    for (let at = length - 1; at >= length - 3 && bytes[at]! >= 0x80; at--) if (bytes[at]! >= 0xc0) return at;
-  if (!encoding.startsWith("utf-16")) return bytes[length - 1] === 0x0d ? length - 1 : length;
-  const end = length - (length % 2);
-  const [high, low] = encoding === "utf-16be" ? [bytes[end - 2], bytes[end - 1]] : [bytes[end - 1], bytes[end - 2]];
-  return (high === 0 && low === 0x0d) || (high! & 0xfc) === 0xd8 ? end - 2 : end;
+function fileDecoder(head: Uint8Array, declared?: Encoding): Decoder {
+  // The mark of UTF-32LE starts with that of UTF-16LE, so its text would be stored with NULs.
+  if (/^(?:fffe0000|0000feff)/.test(toHex(head.subarray(0, 4))))
+    throw new TypeError("it is in UTF-32: save it as UTF-8");
+  return decoderOf(encodingOf(head, declared), { fatal: true });
 }
 
-function decode(decoder: Decoder, bytes: Uint8Array, line: number, stream: boolean): string {
-  try {
-    return decoder.decode(bytes, { stream }).replaceAll("\r\n", "\n");
-  } catch (error) {
-    throw error instanceof TypeError ? invalidText(bytes, decoder.encoding, line) : error;
-  }
-}
-
-/** Returns the error for bytes that are not valid in `encoding`. They start on the line `firstLine` of their file. */
-export function invalidText(bytes: Uint8Array, encoding: Encoding, firstLine = 1): TypeError {
-  const text = decoderOf(encoding, { ignoreBOM: true }).decode(bytes, { stream: false });
-  // The decoder writes U+FFFD for invalid bytes, but the file may also contain that character itself.
-  const replacement = { "utf-8": [0xef, 0xbf, 0xbd], "utf-16le": [0xfd, 0xff], "utf-16be": [0xff, 0xfd] }[encoding];
-  let [index, offset] = [0, 0];
-  for (const match of text.matchAll(/\ufffd/g)) {
-    offset += Buffer.byteLength(text.slice(index, match.index), encoding === "utf-8" ? "utf8" : "utf16le");
-    index = match.index;
-    if (replacement?.some((byte, i) => bytes[offset + i] !== byte) ?? true) break;
-  }
-  const line = firstLine + countLineBreaks(text.slice(0, index).replaceAll("\r\n", "\n"));
-  if (INCOMPLETE_ENCODINGS.includes(encoding)) {
-    const what = `a character that is not in ${encoding.toUpperCase()}, or that Node.js cannot decode`;
-    return new TypeError(`line ${line} has ${what}: save it as UTF-8, or run this command with Bun`);
-  }
-  const byte = toHex(bytes.subarray(offset, offset + 1)).toUpperCase();
-  const what = replacement === undefined ? "an invalid byte" : `the byte 0x${byte}`;
+/** Returns the error for the first invalid character of `bytes`. They follow `before`, which starts on `firstLine`. */
+function invalidText(
+  encoding: Encoding,
+  firstLine: number,
+  before: string,
+  bytes: Uint8Array = new Uint8Array(0),
+): EncodingError {
+  const textUpTo = (end: number) =>
+    attempt(() => decoderOf(encoding, { fatal: true, ignoreBOM: true }).decode(bytes.subarray(0, end), STREAM));
+  const valid = textUpTo(partitionPoint(bytes.length, at => textUpTo(at + 1) === undefined)) ?? "";
+  const line = firstLine + countLineBreaks((before + valid).replaceAll("\r\n", "\n"));
+  const byte = encoding === "utf-8" ? toHex(bytes.subarray(Buffer.byteLength(valid)).subarray(0, 1)) : "";
+  const what = byte === "" ? "an invalid byte" : `the byte 0x${byte.toUpperCase()}`;
   return new EncodingError(`it is not in ${encoding.toUpperCase()}: save it as UTF-8 (line ${line} has ${what})`);
 }
 
@@ -107,20 +132,4 @@ export function countLineBreaks(text: string): number {
   let count = 0;
   for (const end of ["\n", "\r"]) for (let at = text.indexOf(end); at >= 0; at = text.indexOf(end, at + 1)) count++;
   return count;
-}
-
-function checkedEncodingOf(head: Uint8Array, declared?: Encoding): Encoding {
-  if (isUtf32(head)) throw new TypeError("it is in UTF-32: save it as UTF-8");
-  return encodingOf(head, declared);
-}
-
-/** Detects the encoding from the byte-order mark. Defaults to `declared`. */
-export function encodingOf([a, b, c]: Uint8Array, declared: Encoding = "utf-8"): Encoding {
-  if (a === 0xef && b === 0xbb && c === 0xbf) return "utf-8";
-  return a === 0xff && b === 0xfe ? "utf-16le" : a === 0xfe && b === 0xff ? "utf-16be" : declared;
-}
-
-/** Detects a UTF-32 byte-order mark. Check it before UTF-16, because the UTF-32LE mark starts with the UTF-16LE one. */
-function isUtf32([a, b, c, d]: Uint8Array): boolean {
-  return (a === 0xff && b === 0xfe && c === 0 && d === 0) || (a === 0 && b === 0 && c === 0xfe && d === 0xff);
 }

@@ -49,19 +49,16 @@ export function parseWholeMs(
   throw new InvalidArgumentError(`${what} is ${showValue(duration)}`, context, advice);
 }
 
-/**
- * Like `parseWholeMs`, for an option that also has a deprecated name with the suffix `Ms`. Returns undefined if neither
- * is set. The deprecated name wins, because a program that passes both was written when the other was ignored.
- */
+/** Like `parseWholeMs`, for the option `name`. Returns undefined if it is not set. */
 export function wholeMsOption<Name extends string>(
-  options: { readonly [Key in NoInfer<Name | `${Name}Ms`>]?: Duration },
+  options: { readonly [Key in NoInfer<Name>]?: Duration },
   name: Name,
   min: number,
   max?: number,
   context?: FailureContext,
 ): number | undefined {
-  const used = options[`${name}Ms`] === undefined ? name : (`${name}Ms` as const);
-  return options[used] === undefined ? undefined : parseWholeMs(options[used], used, min, max, context);
+  const duration = options[name];
+  return duration === undefined ? undefined : parseWholeMs(duration, name, min, max, context);
 }
 
 /** Parses a duration from a flag, file or URL into ms; a bare number means seconds. Returns undefined if invalid. */

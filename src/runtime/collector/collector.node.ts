@@ -30,6 +30,7 @@ function exposeCollector(): Collect {
 }
 
 export const IS_DELAYED_BY_VIEWS: boolean = false;
+export const YOUNG_CLEARS_WEAK_REFS: boolean = false;
 
 export function heapSize(): number {
   return process.getBuiltinModule("node:v8").getHeapStatistics().used_heap_size;

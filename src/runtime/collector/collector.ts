@@ -8,6 +8,9 @@ export { awaitCompiler } from "./jit-roots.ts";
 /** Whether the collector waits longer when more shared memory is mapped, because it counts that as heap. */
 export const IS_DELAYED_BY_VIEWS: boolean = true;
 
+/** Whether a young collection clears the WeakRefs of young objects. */
+export const YOUNG_CLEARS_WEAK_REFS: boolean = true;
+
 /** Like `collectAll`, for recently allocated objects only. */
 export function collectYoung(): void {
   edenGC();

@@ -29,14 +29,17 @@ export interface Addon {
   readonly awaitRelease?: (garbage: Pointer, timeoutMs: number) => number;
   /** Counts an object's own keys that are not indexes. */
   readonly countNames?: (object: object) => number;
-  /** Returns `object` if it has the hidden class of one of exactly six other objects. */
-  readonly hasClassOf?: (object: object, ...samples: object[]) => object | undefined;
+  /**
+   * Returns `BARE_OBJECT + n` for an ordinary, extensible object without elements that has n named properties, including
+   * private ones; `BARE_ARRAY` for an extensible array without named properties; and 0 if the hidden class proves neither.
+   */
+  readonly readHiddenClass?: (object: object) => number;
+  /** Returns the same in the low 11 bits, and the object's identity hash above them. */
+  readonly summarize?: (object: object) => number;
   /** Returns the result of a fulfilled promise, and any other value as it is. */
   readonly peek?: (value: unknown) => unknown;
   addressOf(view: ArrayBufferView | ArrayBufferLike): Pointer;
   readU32(at: Pointer, offset: number): number;
-  /** Returns -1 if the system refuses. */
-  createMemoryFile(name: Uint8Array): number;
   /** Deno closes only the descriptors that it has opened itself. */
   closeFile(descriptor: number): void;
   /** Returns null if the file cannot be mapped. */
@@ -54,11 +57,36 @@ export interface Addon {
   unwatch(watcher: External, closes: boolean): void;
 }
 
+export const BARE_ARRAY = 1;
+export const BARE_OBJECT = 2;
+
 /** Filled in when the core is loaded. The codec works without it. */
 export const addon = {} as Addon;
+
+const unknown = (_object: object): number => 0;
+
+/** Two functions of the addon, once they have passed their test. They run for every object, and `addon` is slow to read. */
+export const hiddenClasses = { areReadable: false, read: unknown, summarize: unknown };
 
 export function loadAddon(path: string): void {
   const module = { exports: {} };
   process.dlopen(module, path);
   Object.assign(addon, module.exports);
+  const { readHiddenClass: read, summarize } = addon;
+  if (read && summarize && passesSelfTest(read)) Object.assign(hiddenClasses, { areReadable: true, read, summarize });
+}
+
+/** Tests each field that the function reads, because the layout of a hidden class is internal to V8. */
+function passesSelfTest(read: (object: object) => number): boolean {
+  const hide = <T>(object: T, key: PropertyKey) => Object.defineProperty(object, key, { value: 1 });
+  const dictionary = { a: 1, b: 2, c: 3 };
+  Reflect.deleteProperty(dictionary, "a");
+  const proven = [{}, { a: 1, b: 2 }, hide({ a: 1, b: 2 }, "c"), hide({}, Symbol.iterator), [], [0.5]];
+  const closed = [{ a: 1 }, [1]].map(Object.preventExtensions);
+  const others = [...closed, dictionary, { 0: 1 }, hide([], "a"), new Map(), new Proxy({}, {})];
+  if (others.some(object => read(object) !== 0)) return false;
+  return (
+    proven.map(object => read(object)).join() ===
+    [...[0, 2, 3, 1].map(names => BARE_OBJECT + names), BARE_ARRAY, BARE_ARRAY].join()
+  );
 }

@@ -38,7 +38,8 @@ export const openCore = ((path, _signatures, warn) => {
 }) as typeof portable.openCore;
 
 export function createMemoryFile(name: string): number | undefined {
-  const file = addon.core === undefined ? -1 : addon.createMemoryFile(Buffer.from(`${name}\0`));
+  const create = addon.core?.plasmid_memory_file as ((name: Uint8Array) => number) | undefined;
+  const file = create?.(Buffer.from(`${name}\0`)) ?? -1;
   return file < 0 ? undefined : file;
 }
 

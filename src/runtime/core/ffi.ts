@@ -1,4 +1,5 @@
 /** Calls into the core, and buffers over its memory. */
+
 import { dlopen, type FFIFunction, type Pointer, ptr, toArrayBuffer as toArrayBufferOf } from "bun:ffi";
 
 export { type Pointer, ptr, read } from "bun:ffi";

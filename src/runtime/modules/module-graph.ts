@@ -122,7 +122,7 @@ export function scanGraph(module: string, resolves: boolean, stampOf: (path: str
     return { isRegular: false, list: tolerant ?? [] };
   });
 
-  // First the relative imports, in exactly the way that release 0.3 hashes them.
+  // First the relative imports, whose hash must not change, because lineage files record it.
   const texts = new Map<string, string>();
   for (const open = [module]; open.length > 0; ) {
     const path = open.pop()!;

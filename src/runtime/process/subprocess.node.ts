@@ -1,4 +1,5 @@
 import { setTimeout } from "node:timers";
+import { addon } from "../core/addon.node.ts";
 import type { DescriptorReader, SpawnOptions, Subprocess } from "./subprocess.ts";
 
 /** How long to wait for the IPC channel to close after the child exits. It stays open if native code has forked. */
@@ -6,14 +7,9 @@ const CHANNEL_END_TIMEOUT_MS = 1000;
 
 const ignore = (): void => undefined;
 
-/**
- * Closes `fd` on dispose through a Socket, because in a worker thread `closeSync` warns about descriptors that the core
- * opened. The Socket makes the descriptor non-blocking, but spawning the child reverts that.
- */
-function closing(fd: number): Disposable {
-  const socket = new (process.getBuiltinModule("node:net").Socket)({ fd, readable: false, writable: false });
-  return { [Symbol.dispose]: () => void socket.destroy() };
-}
+export const closeFile = (descriptor: number): void => addon.closeFile(descriptor);
+
+const closing = (descriptor: number): Disposable => ({ [Symbol.dispose]: () => closeFile(descriptor) });
 
 export function spawnWithIpc([file, ...args]: string[], options: SpawnOptions): Subprocess {
   const { stdout, stderr, descriptors, ipc, onExit, ...rest } = options;

@@ -41,6 +41,9 @@ export function parentChannel(): ((message: object) => unknown) | undefined {
   return process.send?.bind(process);
 }
 
+/** Closes a descriptor that the core has opened. In a Worker of Node.js, `closeSync` would warn. */
+export const closeFile = (descriptor: number): void => closeSync(descriptor);
+
 export interface DescriptorReader {
   readonly ended: Promise<void>;
   cancel(): void;

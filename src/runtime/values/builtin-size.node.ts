@@ -1,8 +1,8 @@
-// On V8, the "size" of an object is 0 if it is plain, and 1 if it may be a built-in: see object-size.node.ts.
+// On V8, the "size" of an object only tells whether it may be a built-in: see object-size.node.ts.
 import type { BuiltinName } from "./builtin-size.ts";
 import { hasIndexes } from "./index-keys.ts";
 import { nativeClassOf } from "./native-class.node.ts";
-import { ownKeyCount, shallowSizeOf } from "./object-size.node.ts";
+import { MAYBE_BUILTIN, ownKeyCount, shallowSizeOf } from "./object-size.node.ts";
 
 export const areSizesKnown: boolean = true;
 
@@ -14,7 +14,7 @@ export const candidatesBySize: readonly (readonly BuiltinName[])[] = [
 ];
 
 export function isNotBuiltin(bytes: number, keys: readonly string[]): boolean {
-  return bytes === 0 && !hasIndexes(keys);
+  return bytes !== MAYBE_BUILTIN && !hasIndexes(keys);
 }
 
 export function isCertainlyPlain(object: object): boolean {
@@ -24,11 +24,11 @@ export function isCertainlyPlain(object: object): boolean {
 }
 
 export function isEmptyObject(object: object): boolean {
-  return nativeClassOf(object) === null;
+  return shallowSizeOf(object) > MAYBE_BUILTIN || nativeClassOf(object) === null;
 }
 
 export function hasPlainSignature(bytes: number, _names: number, _last: string | symbol): boolean {
-  return bytes === 0;
+  return bytes !== MAYBE_BUILTIN;
 }
 
 export function hasNoNativeState(object: object, _keys: readonly (string | symbol)[], _bytes: number, _names: number) {

@@ -1,22 +1,49 @@
 import { constants } from "node:buffer";
 import { inspect } from "node:util";
 import * as types from "node:util/types";
-import { addon } from "../core/addon.node.ts";
+import { addon, BARE_ARRAY, BARE_OBJECT, hiddenClasses } from "../core/addon.node.ts";
+
+export const MAYBE_BUILTIN = 1;
+/** A summary has the result of `readHiddenClass` in its low bits, and the object's identity hash above them. */
+export const HASH_SHIFT = 11;
+
+export function summaryOf(object: object): number {
+  return hiddenClasses.summarize(object);
+}
+
+function classIn(summary: number): number {
+  return summary & ((1 << HASH_SHIFT) - 1);
+}
 
 /**
- * V8 has no size estimate. This stands in for it as the filter of builtin-size.ts: 1 if the object may be a built-in
- * whose data the codec can encode, otherwise 0.
+ * V8 has no size estimate. This stands in for it as the filter of builtin-size.ts:
+ *
+ * - `BARE_OBJECT + n` if the hidden class proves that the object is ordinary and extensible, with n named properties
+ * - `MAYBE_BUILTIN` if it may be a built-in whose data the codec can encode
+ * - otherwise 0
  */
 export function shallowSizeOf(object: object): number {
+  return sizeIn(hiddenClasses.read(object), object);
+}
+
+export function sizeIn(summary: number, object: object): number {
+  return classIn(summary) >= BARE_OBJECT ? classIn(summary) : mayBeBuiltin(object) ? MAYBE_BUILTIN : 0;
+}
+
+function mayBeBuiltin(object: object): boolean {
   const isCollection = types.isMap(object) || types.isSet(object);
   const isBinary = ArrayBuffer.isView(object) || types.isAnyArrayBuffer(object);
   const isOther = types.isDate(object) || types.isRegExp(object) || types.isBoxedPrimitive(object);
-  return isCollection || isBinary || isOther || Error.isError(object) ? 1 : 0;
+  return isCollection || isBinary || isOther || Error.isError(object);
 }
 
 /** `Reflect.ownKeys` takes several times as long. */
 export function ownKeyCount(object: object): number {
   return Object.getOwnPropertyNames(object).length + Object.getOwnPropertySymbols(object).length;
+}
+
+export function hasNoExtraKeys(object: object, count: number, size?: number): boolean {
+  return size === BARE_OBJECT + count || (ownKeyCount(object) === count && Object.isExtensible(object));
 }
 
 /** Up to this length, listing all keys is faster than `inspect`. */
@@ -54,14 +81,8 @@ function ordinaryTwinOf(array: ArrayLike<unknown>): object {
 
 const lastIndexOf = ({ length }: ArrayLike<unknown>): string | undefined => (length ? `${length - 1}` : undefined);
 
-// Ordinary arrays with each kind of elements. Adding a property or freezing gives an array another hidden class.
-const [INTEGERS, DOUBLES, VALUES] = [[0], [0.5], [""]];
-const [HOLEY_INTEGERS, HOLEY_DOUBLES, HOLEY_VALUES] = [INTEGERS, DOUBLES, VALUES].map(array =>
-  array.concat(new Array(1)),
-);
-
-export function isOrdinaryArray(array: readonly unknown[]): boolean {
-  if (addon.hasClassOf?.(array, INTEGERS, DOUBLES, VALUES, HOLEY_INTEGERS!, HOLEY_DOUBLES!, HOLEY_VALUES!)) return true;
+export function isOrdinaryArray(array: readonly unknown[], summary: number = hiddenClasses.read(array)): boolean {
+  if (classIn(summary) === BARE_ARRAY) return true;
   return hasNoOtherNames(array, 1, END_OF_ARRAY) && Object.isExtensible(array);
 }
 

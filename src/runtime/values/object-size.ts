@@ -7,6 +7,14 @@ import { estimateShallowMemoryUsageOf } from "bun:jsc";
 /** Returns JavaScriptCore's estimate of an object's own size in bytes. */
 export const shallowSizeOf = estimateShallowMemoryUsageOf as (value: object) => number;
 
+/** Returns what one call into the engine reveals about an object, for `sizeIn`, `isOrdinaryArray` and `ObjectFilter`. */
+export const summaryOf: (object: object) => number = shallowSizeOf;
+
+/** Returns the `shallowSizeOf` an object, given its summary. */
+export function sizeIn(summary: number, _object: object): number {
+  return summary;
+}
+
 /** Returns the size of an array or view without named properties, or 0 if the estimate ignores such properties. */
 function bareSizeOf(create: () => object): number {
   const bare = create();
@@ -20,8 +28,8 @@ const ARRAY_BYTES = bareSizeOf(() => [1, 2, 3]);
 const TYPED_ARRAY_BYTES = bareSizeOf(() => new Uint8Array(1));
 
 /** Whether an array is certainly extensible and free of named properties. If false, the caller must check fully. */
-export function isOrdinaryArray(array: readonly unknown[]): boolean {
-  return shallowSizeOf(array) === ARRAY_BYTES && Object.isExtensible(array);
+export function isOrdinaryArray(array: readonly unknown[], summary: number = summaryOf(array)): boolean {
+  return summary === ARRAY_BYTES && Object.isExtensible(array);
 }
 
 /** Like `isOrdinaryArray`, for a typed array. Reads `buffer` first, so that the size excludes the elements. */
@@ -38,6 +46,14 @@ export function isOrdinaryAfterBufferRead(array: ArrayBufferView): boolean {
 /** Only the length is used, which lets JavaScriptCore skip allocating the array. */
 export function ownKeyCount(object: object): number {
   return Reflect.ownKeys(object).length;
+}
+
+/**
+ * Whether an object with `count` enumerable string keys has no other keys and is extensible. On V8, passing its
+ * `shallowSizeOf` makes this faster.
+ */
+export function hasNoExtraKeys(object: object, count: number, _size?: number): boolean {
+  return ownKeyCount(object) === count && Object.isExtensible(object);
 }
 
 export const MAX_STRING_LENGTH: number = 2 ** 31 - 1;

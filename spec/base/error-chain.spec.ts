@@ -1,0 +1,47 @@
+import { expect, test } from "bun:test";
+import { errorChainText } from "../../src/base/text/error-chain.ts";
+
+const titlesOf = (error: Error) =>
+  errorChainText(error, 2048)
+    .split("\n")
+    .filter(line => !/^\s+at /.test(line));
+
+test("a chain has the causes, and indents aggregated errors with theirs", () => {
+  const errors = [new TypeError("first", { cause: "a string" }), 2];
+  expect(titlesOf(new Error("outer", { cause: new AggregateError(errors, "all", { cause: null }) }))).toEqual([
+    "Error: outer",
+    "Caused by: AggregateError: all",
+    "  Error 1 of 2: TypeError: first",
+    "  Caused by: a string",
+    "  Error 2 of 2: 2",
+    "Caused by: null",
+  ]);
+});
+
+test("a chain has both errors of a failed disposal", () => {
+  const error = new SuppressedError(new Error("close"), new Error("work"), "both");
+  expect(titlesOf(error).slice(1)).toEqual(["While disposing: Error: close", "Suppressed: Error: work"]);
+});
+
+test("a cycle, a getter that throws and a missing stack end no chain", () => {
+  const inner = Object.assign(new RangeError("inner"), { stack: undefined });
+  const outer = new Error("outer", { cause: inner });
+  inner.cause = outer;
+  Object.defineProperty(outer, "errors", { get: () => JSON.parse("") });
+  expect(titlesOf(outer)).toEqual([
+    "Error: outer",
+    "Caused by: RangeError: inner",
+    "Caused by: an error that is shown above",
+  ]);
+});
+
+test("a long or wide chain is bounded, and says so", () => {
+  const errors = Array.from({ length: 1000 }, (_, i) => new Error(`${i} ${"x".repeat(5000)}`));
+  const wide = errorChainText(new AggregateError(errors), 2048);
+  for (const [i, error] of errors.entries()) error.cause = errors[i + 1];
+  for (const text of [wide, errorChainText(errors[0]!, 2048)]) {
+    expect(text.length).toBeLessThan(17_000);
+    expect(text).toContain("Error: 62 x");
+    expect(text).toEndWith("Further errors are omitted.");
+  }
+});
