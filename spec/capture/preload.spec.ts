@@ -1,5 +1,4 @@
 import { expect, test } from "bun:test";
-import { root } from "../../scripts/paths.ts";
 import { runPreloaded as run } from "./preloaded.ts";
 
 test("methods with computed names are sent with the variables that they use", async () => {
@@ -191,19 +190,4 @@ test("a Worker with the preload can send functions", async () => {
       worker.on("message", data => { console.log((decode(data, { code: true }) as (n: number) => number)(5)); worker.terminate() });`,
   });
   expect(output).toBe("15");
-});
-
-test("an import by the package's old name works where only the new name is installed", async () => {
-  const output = await run({
-    "old.ts": `import { mkdirSync, symlinkSync } from "node:fs";
-      mkdirSync("sender/node_modules", { recursive: true });
-      symlinkSync(${JSON.stringify(root)}, "sender/node_modules/plasmid");`,
-    "sender/size.ts": `import { encode } from "plasmid/codec";
-      export const size = (value: unknown): number => encode(value).length;`,
-    "main.ts": `import "./old.ts";
-      import { send } from "./send.ts";
-      const { size } = await import("./sender/size.ts");
-      console.log(send(size, "v([1, 2])"));`,
-  });
-  expect(output).toBe("3");
 });

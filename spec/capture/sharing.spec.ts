@@ -1,9 +1,5 @@
 // Decoded functions must behave like the originals, wherever the variables that they change are declared.
 import { expect, test } from "bun:test";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { installForTests } from "../compat/installed.ts";
-import { releaseOf } from "../compat/releases.ts";
 import { runPreloaded } from "./preloaded.ts";
 import { nestedScopes, SCOPES } from "./scopes.ts";
 
@@ -186,23 +182,6 @@ test("messages share a class with private members that reads a variable of a pac
       console.log(send(message, \`new v[0]().plus(new (\${again}[0])())\`), send(Amount, "new v().plus(new v())"));`,
   });
   expect(output).toBe("2 3");
-});
-
-const previous = installForTests(releaseOf("0.6"), { forNode: true });
-
-test.if(releaseOf("0.6").runs)("a reader of 0.6 also shares the variables of a package", async () => {
-  const codec = join(previous.path, "reader.mjs");
-  writeFileSync(codec, 'export { decode } from "plasmid-store/codec";');
-  const output = await runPreloaded({
-    ...MODULES,
-    "receive.ts": `import { decode } from ${JSON.stringify(codec)};
-      export const receive = hex => decode(Buffer.from(hex, "hex"), { code: true });`,
-    "main.ts": `import { bump, count } from "counter";
-      import { send } from "./send.ts";
-      bump(), bump();
-      console.log(send([() => bump(), () => count], "v.map(f => f())"), send(() => count, "v()"));`,
-  });
-  expect(output).toBe("[1,1] 2");
 });
 
 test("a reader that lacks a package gets the sender's primitives", async () => {

@@ -24,6 +24,10 @@ function project(path: string, files: Record<string, string>) {
     }
     Bun.sleepSync(150); // the cache does not trust files that were written just now
   };
+  // Created now, so that the first run does not change the project's directory, whose time is part of the records.
+  mkdirSync(join(path, "cache"), { mode: 0o700 });
+  mkdirSync(join(path, "node_modules"));
+  symlinkSync(root, join(path, "node_modules", "plasmid-store"));
   write({
     "bunfig.toml": 'preload = ["plasmid-store/capture"]',
     "package.json": '{ "type": "module" }',
@@ -31,7 +35,6 @@ function project(path: string, files: Record<string, string>) {
     "node_modules/tools/index.js": TOOLS,
     ...files,
   });
-  symlinkSync(root, join(path, "node_modules", "plasmid-store"));
   const run = async (late = "", end: Partial<Ended> = {}) => {
     const env = { ...process.env, PLASMID_CAPTURE_CACHE: join(path, "cache"), LATE: late };
     const { stdout, ...ended } = await runProgram(join(path, "main.ts"), path, env);

@@ -12,7 +12,7 @@ test("plasmid-store/codec works without loading the native library or the store'
     if (/libplasmid/.test(maps)) throw new Error("the library is mapped");
     const loaded = Object.keys(require.cache).filter(path => path.startsWith(${JSON.stringify(join(root, "src"))}));
     if (loaded.length === 0) throw new Error("nothing to be seen of what is loaded");
-    const strangers = loaded.filter(path => !/src\\/(codec\\/|runtime\\/(?!time\\/)|base\\/(units\\/|(advice|arguments|arrays\\/binary-search|attempt|error-names|errors|option-names|package-root|system\\/process-id)\\.ts))/.test(path));
+    const strangers = loaded.filter(path => !/src\\/(codec\\/|runtime\\/(?!time\\/)|base\\/(units\\/|(advice|arguments|arrays\\/binary-search|attempt|error-names|errors|option-names|package-root|system\\/process-id|warnings)\\.ts))/.test(path));
     if (strangers.length > 0) throw new Error(strangers.join(", "));
   `;
   const { code, stderr } = await runText(text, undefined, unbundled);

@@ -65,67 +65,41 @@ const startPostgres = once(async () => {
 
 const ADVICE = /toObject|toJSON|toJS|registerSerializer|\bregister(?=\()|plain object/;
 
-/** Returns the errors and warnings of writing a row's value without its remedy. */
-async function complaintsOf(name: string, writer: Peer): Promise<{ errors: string[]; warnings: string[] }> {
+/** Checks that every route refuses a row's value without its remedy. Returns the messages. */
+async function expectRefusal(name: string, writer: Peer, path = ""): Promise<string[]> {
   await writer.call("configure", name, false);
-  return { errors: await writer.call("refusals", name), warnings: await writer.call("takeWarnings") };
-}
-
-/** Checks that every route refuses the value, or that there is one warning. Returns the messages. */
-async function expectComplaint(name: string, writer: Peer, isRefused: boolean, path = ""): Promise<string[]> {
-  const { errors, warnings } = await complaintsOf(name, writer);
-  const messages = [...errors, ...warnings];
-  expect({ errors: errors.length, warnings: warnings.length }, messages[0] ?? "accepted silently").toEqual(
-    isRefused ? { errors: 5, warnings: 0 } : { errors: 0, warnings: 1 },
-  );
+  const messages = await writer.call("refusals", name);
+  expect(messages.length, messages[0] ?? "accepted").toBe(5);
   for (const message of messages) expect(message.match(/\.payload(\S*?):? /)?.[1], message).toBe(path);
   return messages;
 }
 
 /** Checks what the writer is told. Returns the first remedy that the message names. */
 async function expectAdvice(name: string, writer: Peer): Promise<string> {
-  const { refused, warned, path } = ROWS[name]!;
-  const { advice } = (refused ?? warned)!;
-  const messages = await expectComplaint(name, writer, refused !== undefined, path);
-  for (const message of messages) expect(message.match(ADVICE)?.[0], message).toBeOneOf(advice);
+  const { refused, path } = ROWS[name]!;
+  const messages = await expectRefusal(name, writer, path);
+  for (const message of messages) expect(message.match(ADVICE)?.[0], message).toBeOneOf(refused!.advice);
   return messages[0]!.match(ADVICE)![0];
 }
 
-async function expectWarnings(name: string, writer: Peer): Promise<void> {
-  const warnings = Object.entries(ROWS[name]!.warnings!).map(([path, reason]) =>
-    expect.stringMatching(
-      new RegExp(`${RegExp.escape(`$.payload${path}: `)}.* is not fully preserved: ${RegExp.escape(reason)}`),
-    ),
-  );
-  expect(await complaintsOf(name, writer)).toEqual({ errors: [], warnings });
-}
-
 async function expectCopies(name: string, advice: string, writer: Peer, reader: Peer): Promise<void> {
-  const { warnings = {}, isCopyBroken } = ROWS[name]!;
   for (const peer of [writer, reader]) await peer.call("configure", name, true);
   const { ids, expected } = await writer.call("write", name, advice);
   expect(expected).toBeString();
   const results = await reader.call("read", name, ids);
-  for (const [route, result] of Object.entries(results)) {
-    const copy = expect(result, route);
-    (isCopyBroken ? copy.not : copy).toBe(route === "shared cache" ? expected.split("\n")[0]! : expected);
-  }
-  // The writer's worker may repeat the warnings when it returns the value.
-  const isNew = (message: string) => !Object.values(warnings).some(reason => message.includes(reason));
-  expect((await writer.call("takeWarnings")).filter(isNew)).toEqual([]);
-  expect(await reader.call("takeWarnings")).toEqual([]);
+  for (const [route, result] of Object.entries(results))
+    expect(result, route).toBe(route === "shared cache" || route === "current" ? expected.split("\n")[0]! : expected);
   for (const peer of [writer, reader]) await peer.call("checkLibrary", name, advice);
 }
 
 describe.each(Object.keys(ROWS))("%s", name => {
   async function check(from: Runtime, to: Runtime): Promise<void> {
     if (name in POSTGRES) await startPostgres();
-    const { refused, warned, refusedAt, warnings, needsNewProcesses } = ROWS[name]!;
+    const { refused, refusedAt, needsNewProcesses } = ROWS[name]!;
     await using own = needsNewProcesses ? await startPeers() : undefined;
     const { [from]: writer, [to]: reader } = own ?? peers;
-    if (refusedAt !== undefined) return void (await expectComplaint(name, writer, true, refusedAt));
-    if (warnings) await expectWarnings(name, writer);
-    await expectCopies(name, refused || warned ? await expectAdvice(name, writer) : "", writer, reader);
+    if (refusedAt !== undefined) return void (await expectRefusal(name, writer, refusedAt));
+    await expectCopies(name, refused ? await expectAdvice(name, writer) : "", writer, reader);
   }
 
   test("from Bun to Node.js", () => check("bun", "node"));
@@ -134,8 +108,6 @@ describe.each(Object.keys(ROWS))("%s", name => {
 
 test("at least two in five data structures work with no code of the user's", () => {
   const rows = Object.values(STRUCTURES);
-  const working = rows.filter(
-    row => (row.setup ?? row.refused ?? row.warned ?? row.refusedAt ?? row.warnings) === undefined,
-  );
+  const working = rows.filter(row => (row.setup ?? row.refused ?? row.refusedAt) === undefined);
   expect(working.length / rows.length).toBeGreaterThanOrEqual(2 / 5);
 });

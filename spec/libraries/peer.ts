@@ -6,7 +6,7 @@ import { SharedMap } from "plasmid-store/collections";
 import { Pool } from "plasmid-store/tasks";
 import type { Untyped } from "./row.ts";
 import { ROWS } from "./rows/index.ts";
-import { configure, inWorker, takeWarnings, use } from "./tasks.ts";
+import { configure, inWorker, use } from "./tasks.ts";
 
 const pool = await Pool.open("main", { workers: 1, capacity: "32MiB" });
 const { store } = pool;
@@ -18,8 +18,8 @@ const channel = Channel.open<unknown>(store, "values", { capacity: 4 });
 let sent: ObjectRef<unknown>[] = [];
 
 async function createWithRemedy(name: string, advice: string): Promise<unknown> {
-  const { create, refused, warned } = ROWS[name]!;
-  const convert = (refused ?? warned)?.convert;
+  const { create, refused } = ROWS[name]!;
+  const convert = refused?.convert;
   return convert ? convert(await create(), advice) : create();
 }
 
@@ -27,10 +27,6 @@ const commands = {
   async configure(name: string, withRemedy: boolean): Promise<void> {
     await configure(name, withRemedy);
     await pool.run(inWorker.configure, name, withRemedy);
-  },
-
-  async takeWarnings(): Promise<string[]> {
-    return [...(await takeWarnings()), ...(await pool.run(inWorker.takeWarnings))];
   },
 
   /** Writes `{ payload: value }` by each of the five routes. Returns the messages of the EncodeErrors. */
@@ -57,7 +53,11 @@ const commands = {
   /** Writes the value by each route. Returns the ids of the objects, and the result of using the original. */
   async write(name: string, advice: string): Promise<{ ids: string[]; expected: string }> {
     const value = await createWithRemedy(name, advice);
-    sent = [store.put(value), store.put(SharedMap.from([["key", value]])), inWorker.echo.submit(value)];
+    sent = [
+      store.put(value, { name: "latest", replace: true }),
+      store.put(SharedMap.from([["key", value]])),
+      inWorker.echo.submit(value),
+    ];
     await pool.get(sent[2]!);
     cache.set(name, value);
     sharedCache.delete(name);
@@ -80,6 +80,7 @@ const commands = {
         for await (const message of channel) return use(name, message);
         return "no message";
       },
+      current: async () => use(name, store.current("latest").value, true),
       cache: async () => use(name, cache.get(name)),
       ...(!ROWS[name]!.writesWhenUsed && { "shared cache": async () => use(name, sharedCache.get(name), true) }),
     };

@@ -17,7 +17,7 @@ export interface Remedy {
   setup?: Setup;
 }
 
-/** A kind of value. Without `refused`, `warned`, `refusedAt` or `warnings`, it must be accepted silently. */
+/** A kind of value. Without `refused` or `refusedAt`, it must be accepted silently. */
 export interface Row {
   /** Loads the packages that the application has in all its processes, before they write or read. */
   load?(): unknown;
@@ -26,23 +26,17 @@ export interface Row {
   setup?: Setup;
   /** Writing throws an EncodeError, and works after this remedy. */
   refused?: Remedy;
-  /** Writing succeeds with one warning, and loses nothing after this remedy. */
-  warned?: Remedy;
   /** The path of the reported part, if that is not the value itself. */
   path?: string;
   /** Writing throws an EncodeError for the part with this path. No remedy is tested. */
   refusedAt?: string;
-  /** Writing succeeds with exactly these warnings, as the start of the reason by path. No remedy is tested. */
-  warnings?: Record<string, string>;
-  /** The `warnings` are justified: no copy works. Otherwise, every copy must work. */
-  isCopyBroken?: true;
-  /** The outcome depends on what a process has done before, such as warning about a class, which it does only once. */
+  /** The outcome depends on what a process has done before, such as loading a package. */
   needsNewProcesses?: true;
   /** `use` modifies the value, so it cannot work with the frozen copy in a shared cache. */
   writesWhenUsed?: true;
   /** Exercises the value, after any conversion. Every copy must return the same JSON as the original. */
   use(value: Untyped): unknown;
-  /** Changes the value, after which it is used again. The frozen copy in a shared cache is not changed. */
+  /** Changes the value, after which it is used again. The copies of a shared cache and of `current` are not. */
   change?(value: Untyped): unknown;
 }
 

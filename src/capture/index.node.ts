@@ -4,6 +4,7 @@ import { Module, type RegisterHooksOptions, registerHooks } from "node:module";
 import { extname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { PACKAGE_ROOT } from "../base/package-root.ts";
+import type { WarningCode } from "../base/warnings.ts";
 import { injectedHelpers } from "../codec/functions/factory.ts";
 import { sha256 } from "../runtime/values/hash.ts";
 import { TransformCache } from "./cache.ts";
@@ -31,7 +32,8 @@ function warnOfRequire(path: string): void {
     "they have no require.cache, and cannot require an ES module that has imports, as express does. " +
     "Use Node.js 24.11.1, 25.1 or newer, or call capture() instead of using the preload.";
   // `emitWarning` waits for the next tick, and the application may have failed by then.
-  process.emit("warning", Object.assign(new Error(text), { name: "PlasmidWarning", code: "PLASMID_NODE_HOOKS" }));
+  const code: WarningCode = "PLASMID_NODE_HOOKS";
+  process.emit("warning", Object.assign(new Error(text), { name: "PlasmidWarning", code }));
 }
 
 // Globals serve both ES modules and CommonJS, and exist before any module of an import cycle runs.

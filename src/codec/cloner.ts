@@ -13,7 +13,7 @@ const MIN_BUFFER_BYTES = 4096;
 /** The options of the encoder that will encode the clones. */
 export interface CloneOptions
   extends Pick<EncoderOptions, "code" | "errorStacks" | "plainErrors" | "bufferThreshold" | "automaticNames"> {
-  /** If true, the clone shares SharedArrayBuffers with the original instead of copying them. */
+  /** If true, the clone shares SharedArrayBuffers with the original. Otherwise they are refused. */
   readonly keepsShared?: boolean;
   /** The store that the clones are for. They share the original's parts. */
   readonly destination?: Destination;
@@ -35,7 +35,6 @@ export class Cloner {
     const shared = keepsShared ? [] : undefined;
     const common = { code, errorStacks, plainErrors, automaticNames };
     this.#encoder = new Encoder({ ...common, shared, bufferThreshold, acceptReferences: true });
-    this.#encoder.copiesShared = !keepsShared;
     this.#encoder.destination = options.destination ?? null;
     this.#decoder = new CloneDecoder(options, shared);
   }

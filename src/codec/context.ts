@@ -16,8 +16,6 @@ export interface TypeOptions {
   readonly hintsClasses: boolean;
   /** Null during the first attempt at a message. */
   readonly repairs: Repairs | null;
-  /** Receives objects that may not be preserved, one per prototype or property key; see `warnOfLosses`. */
-  readonly suspects: Map<unknown, object>;
 }
 
 /** What the encoder changes in a value that it could not encode as it is. */
@@ -42,8 +40,6 @@ export interface EncodeContext extends BackReferenceWriter, TypeOptions {
   readonly namesErrors: boolean;
   /** Receives the SharedArrayBuffers; null if they are not allowed. */
   readonly shared: SharedArrayBuffer[] | null;
-  /** Whether SharedArrayBuffers are copied like other buffers, for readers in other processes. */
-  readonly copiesShared: boolean;
   /** Replaces the usual advice on how to encode a function or a Blob. */
   readonly advice?: { readonly code: string; readonly blob: string };
   /** Data that the caller supplies to an extension type, such as the bytes of Blobs. It can outlive the message. */
@@ -52,6 +48,8 @@ export interface EncodeContext extends BackReferenceWriter, TypeOptions {
   readonly destination: Destination | null;
   /** Returns the current message's instance of `type`, creating it on first use. */
   stateOf<T extends MessageState>(type: new () => T): T;
+  /** Encodes a value in a message of its own. Returns a function that decodes it, or null if it can't be encoded. */
+  roundTrip(value: object): (() => unknown) | null;
   /** Throws an EncodeError that explains why `value` can't be encoded, with its path. */
   refuse(value: unknown, cause?: unknown): never;
 }
@@ -63,9 +61,6 @@ export interface ValueEncoder extends EncodeContext {
   /** Notified of each back reference, once the message has packed rows. */
   openRows: { noteReference(number: number, openCustom: number): void } | null;
   write(value: unknown, p: number, depth: number): number;
-  writeArray(array: readonly unknown[], p: number, depth: number): number;
-  writeObject(object: object, p: number, depth: number): number;
-  endMap(keys: readonly string[], end: number): number;
   writeList(values: readonly unknown[], count: number, p: number, depth: number): number;
 }
 
@@ -78,15 +73,13 @@ export interface DecodeContext extends BackReferenceReader {
   readonly code: boolean;
   /** The `DecoderOptions`, for objects that decode parts later. */
   readonly options: ReaderOptions | undefined;
-  /** Whether it reads the entries of a collection, which happens only when they are used. */
-  readonly isForEntries: boolean;
   /** This process's exported classes whose state is not the one in the message. */
   readonly copiedClasses: readonly object[];
   /** Decodes the message again, with a class added to `copiedClasses`. */
   restartWithCopyOf(type: object): never;
-  /** Whether the decoded parts of a class equal those of this process, so that they can be dropped. */
+  /** Whether the decoded parts of a class equal those of this process. */
   isSame(decoded: object, existing: object, listFunctions: FunctionLister): boolean;
-  /** Warns, or fails with `checksClasses`, if an object that is restored without its constructor lacks private members. */
+  /** Fails if an object that is restored without its constructor lacks private members. */
   checkRestoredClass(type: unknown): void;
   readKey(): string | null;
   readExtSize(lead: number): number;

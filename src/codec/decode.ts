@@ -1,6 +1,6 @@
 import { isUint8Array } from "node:util/types";
 import { asInvalid, checkOptions } from "../base/arguments.ts";
-import { DECODER_OPTION_NAMES, Decoder, type DecoderOptions } from "./decoder.ts";
+import { checkArrayLike, DECODER_OPTION_NAMES, Decoder, type DecoderOptions } from "./decoder.ts";
 
 /** The options of `decode`. */
 export interface DecodeOptions extends DecoderOptions {
@@ -25,7 +25,9 @@ export function decode(bytes: Uint8Array, options?: DecodeOptions): unknown {
   if (!(bytes instanceof Uint8Array || isUint8Array(bytes)))
     throw asInvalid(new TypeError("decode() needs a Uint8Array; wrap other buffers in one"));
   if (options !== undefined && options !== null) {
-    checkOptions(options, "{ buffers }", OPTION_NAMES);
+    checkOptions(options, "{ buffers }", OPTION_NAMES, true);
+    checkArrayLike(options.buffers, "buffers");
+    checkArrayLike(options.references, "references");
     return new Decoder(options, true).decode(bytes, options.buffers, options.references);
   }
   const decoder = cachedDecoder ?? new Decoder();

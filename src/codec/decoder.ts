@@ -1,14 +1,14 @@
-import { asInvalid, checkOptions, showValue, warnOnce, wrongType } from "../base/arguments.ts";
+import { asInvalid, checkOptions, showValue, wrongType } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
-import { type Duration, tryParseDuration } from "../base/units/duration.ts";
+import { type Duration, parseDuration } from "../base/units/duration.ts";
 import { search } from "./automatic/load.ts";
 import { isAutomatic } from "./automatic/name.ts";
 import { resolveAutomatic, unresolvedReason } from "./automatic/resolve.ts";
 import type { Callable, Name } from "./classes/callable.ts";
 import { findNamed, registeredName, showName } from "./classes/names.ts";
 import { OpaqueName } from "./classes/opaque.ts";
-import { type ReaderOptions, type ResolveOptions, resolveName } from "./classes/resolver.ts";
+import { checkResolveOptions, type ReaderOptions, type ResolveOptions, resolveName } from "./classes/resolver.ts";
 import { CompositeReader, Restart } from "./graph/composite-reader.ts";
 import { openFrame, readIteratively } from "./graph/iterative-reader.ts";
 import { type ObjectReader, objectReaders } from "./jit/object-reader.ts";
@@ -16,9 +16,9 @@ import { signatureOf } from "./jit/shape-profile.ts";
 import { packedReaders } from "./packed/containers.ts";
 import { readList } from "./packed/list.ts";
 import { compositeByCode, compositeOf, readerByCode } from "./registry/by-code.ts";
+import { namedConstant } from "./registry/own-constants.ts";
 import { type ReadShape, ReadShapes } from "./shapes/read-shapes.ts";
 import { BufferSlice } from "./tables/back-reference-reader.ts";
-import { markForeign } from "./types/custom.ts";
 import { allowSlots, detectFrozenPrototype, isSpecialKey, maybeSpecialKeyAt, setProperty } from "./types/property.ts";
 import { readWideText } from "./types/scalars.ts";
 import { failSlice, readBin } from "./types/views.ts";
@@ -45,8 +45,6 @@ export interface DecoderOptions extends ResolveOptions {
    * message.
    */
   maxWork?: Duration;
-  /** @deprecated Use `maxWork`. */
-  maxWorkMs?: Duration;
   /**
    * Evaluates the source text of functions and classes in the message. This runs arbitrary code, so enable it only for
    * trusted senders. Default: false, which rejects such messages.
@@ -60,13 +58,13 @@ export const DECODER_OPTION_NAMES = new OptionNames<DecoderOptions>("Decoder", {
   maxDepth: 1,
   maxElements: 1,
   maxResizable: 1,
-  maxWork: "or Ms",
-  code: 1,
+  maxWork: 1,
+  code: "boolean",
   shared: 1,
   resolve: 1,
   imports: 1,
   unknown: 1,
-  automaticNames: 1,
+  automaticNames: "boolean",
 });
 
 /**
@@ -100,11 +98,14 @@ export class Decoder extends CompositeReader {
   constructor(options?: DecoderOptions, isChecked = false) {
     super();
     if (!isChecked) checkOptions(options, "{ maxDepth: 100 }", DECODER_OPTION_NAMES);
+    if (options !== undefined && options !== null) checkResolveOptions(options);
+    checkArrayLike(options?.shared, "shared");
     this.options = options;
     this.maxDepth = readLimit(options, "maxDepth") ?? Number.POSITIVE_INFINITY;
     this.maxElements = readLimit(options, "maxElements") ?? Number.POSITIVE_INFINITY;
     this.maxResizable = readLimit(options, "maxResizable") ?? this.maxResizable;
-    this.maxWorkMs = readLimit(options, "maxWorkMs") ?? readLimit(options, "maxWork") ?? null;
+    const maxWork = options?.maxWork ?? null;
+    this.maxWorkMs = maxWork === null ? null : parseDuration(maxWork, "maxWork");
     this.code = options?.code === true;
     this.recursion = Math.min(c.MAX_RECURSION, this.maxDepth);
   }
@@ -545,7 +546,7 @@ export class Decoder extends CompositeReader {
     const found = resolveAutomatic(name, this.options);
     if (found === undefined) return undefined;
     const { value, exports } = found;
-    if (typeof value !== "function") return markForeign(value as object);
+    if (typeof value !== "function") return namedConstant(value as object);
     if (this.active) {
       this.exported ??= new Map();
       this.exported.set(value, exports);
@@ -570,20 +571,17 @@ function outOfBounds(source: Uint8Array, end: number): Error {
   return asInvalid(new RangeError(`end offset ${end} is outside the ${source.length}-byte source`));
 }
 
-type Limit = "maxDepth" | "maxElements" | "maxResizable" | "maxWork" | "maxWorkMs";
-
-// For compatibility with the first release, numeric strings are accepted and NaN means unset.
-function readLimit(options: DecoderOptions | undefined, name: Limit): number | undefined {
+function readLimit(
+  options: DecoderOptions | undefined,
+  name: "maxDepth" | "maxElements" | "maxResizable",
+): number | undefined {
   const limit = options?.[name] ?? undefined;
   if (limit === undefined || (typeof limit === "number" && limit >= 0)) return limit;
-  const ms = name.startsWith("maxWork") ? tryParseDuration(limit) : undefined;
-  if (ms !== undefined) return ms;
-  const number = Number(limit);
-  if (number < 0) throw new InvalidArgumentError(`${name} is ${showValue(limit)}`, {}, "pass a non-negative number");
-  const isIgnored = Number.isNaN(number);
-  warnOnce(
-    name,
-    () => `${name} is ${showValue(limit)}${isIgnored ? ", and is ignored" : ""}. Pass a non-negative number.`,
-  );
-  return isIgnored ? undefined : number;
+  throw new InvalidArgumentError(`${name} is ${showValue(limit)}`, {}, "pass a non-negative number");
+}
+
+/** @throws InvalidArgumentError if the option `name` is set to something other than a list */
+export function checkArrayLike(list: ArrayLike<unknown> | undefined, name: string): void {
+  if (list !== undefined && list !== null && !(typeof list === "object" && "length" in list))
+    throw new InvalidArgumentError(`${name} is ${showValue(list)}`, {}, "pass an array");
 }

@@ -15,11 +15,12 @@ import { isOrigin } from "./types/error.ts";
  * The copy keeps messages, stacks, causes, `errors`, other properties and cycles, at any depth. An error of an
  * unregistered class becomes one of the nearest built-in class, with the values of its inherited properties; other
  * instances of such classes become plain objects. Properties that cannot be encoded, such as functions and sockets, are
- * omitted. A reader that has loaded an exported class restores it from a hint. Buffers are shared with the original.
+ * omitted. If an object loses its `toJSON`, the properties that this hid become non-enumerable.
+ * A reader that has loaded an exported class restores it from a hint. Buffers are shared with the original.
  */
 export function encodableError(thrown: unknown, options?: EncoderOptions): unknown {
   const encoder = new Encoder({ ...options, plainErrors: false });
-  return new ErrorCopier(encoder, { usesJson: false, hintsClasses: true, warns: true }).run(thrown);
+  return new ErrorCopier(encoder, { usesJson: false, hintsClasses: true }).run(thrown);
 }
 
 /**
@@ -28,7 +29,7 @@ export function encodableError(thrown: unknown, options?: EncoderOptions): unkno
  */
 export function losslessError(thrown: unknown): { readonly copy: unknown } | undefined {
   // A reader need not have a class that this process lacked too.
-  const copying = { usesJson: false, hintsClasses: true, warns: false, dropsHints: true };
+  const copying = { usesJson: false, hintsClasses: true, dropsHints: true };
   const copy = new ErrorCopier(new Encoder({ plainErrors: false }), copying).run(thrown);
   const options = { automaticNames: true };
   return attempt(() => hasAllOf(decode(encode(copy, options), options), thrown)) ? { copy } : undefined;

@@ -1,14 +1,12 @@
-import { asInvalid, checkOptions, showValue, warnOnce } from "../base/arguments.ts";
+import { asInvalid, checkOptions } from "../base/arguments.ts";
 import { OptionNames } from "../base/option-names.ts";
 import type { Size } from "../base/units/size.ts";
 import { Blobs } from "./blobs.ts";
 import { BufferList } from "./buffers/buffer-list.ts";
-import { checkFormat, ENCODING_NAMES, Encoder, type EncoderOptions, thresholdOf } from "./encoder.ts";
+import { checkList, ENCODING_NAMES, Encoder, type EncoderOptions, thresholdOf } from "./encoder.ts";
 import { StandardWriter } from "./standard.ts";
 import type { ReferenceEncoder } from "./tables/back-reference-writer.ts";
 import { EncodeError } from "./wire/errors.ts";
-import type { MessageFormat } from "./wire/header.ts";
-import type { Destination } from "./wire/parts.ts";
 
 /**
  * The options of `encode`.
@@ -46,7 +44,7 @@ export interface EncodeOptions extends Omit<EncoderOptions, "acceptReferences"> 
   standard?: boolean;
 }
 
-const OPTION_NAMES = new OptionNames<EncodeOptions>("encode", { ...ENCODING_NAMES, buffers: 1, standard: 1 });
+const OPTION_NAMES = new OptionNames<EncodeOptions>("encode", { ...ENCODING_NAMES, buffers: 1, standard: "boolean" });
 
 /** Cached encoder. Null while in use, so a reentrant `encode` from a getter creates its own. */
 let cachedEncoder: Encoder | null = null;
@@ -90,23 +88,15 @@ export async function encodeAsync(value: unknown, options?: EncodeOptions): Prom
 }
 
 /** @internal Like `encodeAsync`, but returns chunks that alias large buffers. Synchronous unless there are Blobs. */
-export function encodePieces(
-  value: unknown,
-  format: MessageFormat,
-  destination: Destination | null = null,
-): Uint8Array[] | Promise<Uint8Array[]> {
+export function encodePieces(value: unknown): Uint8Array[] | Promise<Uint8Array[]> {
   const blobs = new Blobs();
   const toPieces = (value: unknown) => {
     const encoder = cachedEncoder ?? new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY });
     cachedEncoder = null;
     encoder.attachment = blobs;
-    encoder.format = format;
-    encoder.destination = destination;
     try {
       return encoder.encodePieces(value);
     } finally {
-      encoder.format = checkFormat(undefined);
-      encoder.destination = null;
       encoder.attachment = null;
       cachedEncoder = encoder;
     }
@@ -114,22 +104,10 @@ export function encodePieces(
   return blobs.run(value, toPieces, { keepsBuffers: true });
 }
 
-// Rejects `encode(value, buffers)`, which would otherwise leave the list empty without an error.
 function validateOptions(options: EncodeOptions): EncodeOptions {
-  checkOptions(options, "{ buffers }", OPTION_NAMES);
-  const { buffers, shared } = options;
-  if (isList(buffers) && isList(shared)) return options;
-  return { ...options, buffers: listOf("buffers", buffers), shared: listOf("shared", shared) };
-}
-
-function isList(list: unknown): boolean {
-  return list === undefined || Array.isArray(list);
-}
-
-function listOf<T>(name: string, list: T[] | undefined): T[] | undefined {
-  if (isList(list)) return list;
-  warnOnce(name, () => `${name} is ${showValue(list)}, and is ignored. Pass an array to receive the buffers.`);
-  return undefined;
+  checkOptions(options, "{ buffers }", OPTION_NAMES, true);
+  checkList(options.buffers, "buffers");
+  return options;
 }
 
 function encodeWith(value: unknown, options: EncodeOptions, blobs: Blobs | null = null): Uint8Array<ArrayBuffer> {
@@ -141,14 +119,14 @@ function encodeWith(value: unknown, options: EncodeOptions, blobs: Blobs | null 
       new TypeError("`standard` can't be combined with `buffers`, `references` or `code`, which need extensions"),
     );
   }
-  const bufferThreshold = buffers === undefined ? Number.POSITIVE_INFINITY : thresholdOf(options.bufferThreshold);
+  const threshold = thresholdOf(options.bufferThreshold);
+  const bufferThreshold = buffers === undefined ? Number.POSITIVE_INFINITY : threshold;
   const startLength = buffers?.length ?? 0;
   if (startLength === 0 && blobs === null && allowsReuse(options)) {
     return encodeCached(value, options, buffers, bufferThreshold);
   }
-  const { format, identity } = options;
   const fixed = { bufferFilter, references, code, errorStacks, plainErrors, shared, automaticNames };
-  const encoder = new Encoder({ ...fixed, bufferThreshold, format, identity });
+  const encoder = new Encoder({ ...fixed, bufferThreshold, identity: options.identity });
   encoder.attachment = blobs;
   if (buffers !== undefined && startLength > 0) encoder.before = BufferList.of(buffers);
   const message = encoder.encode(value);
@@ -181,7 +159,6 @@ function encodeCached(
   bufferThreshold: number,
 ): Uint8Array<ArrayBuffer> {
   const encoder = cachedOptionsEncoder ?? new Encoder();
-  encoder.format = checkFormat(options.format);
   encoder.identity = options.identity !== false;
   cachedOptionsEncoder = null;
   encoder.bufferThreshold = bufferThreshold;

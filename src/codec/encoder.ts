@@ -1,12 +1,13 @@
-import { checkOptions, showValue, warnOnce } from "../base/arguments.ts";
+import { checkFunction, checkOptions, showValue } from "../base/arguments.ts";
+import { attempt } from "../base/attempt.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { type Size, tryParseSize } from "../base/units/size.ts";
 import { AutomaticNames } from "./automatic/names.ts";
 import { KIND_UINT8 } from "./buffers/typed-array.ts";
 import type { Repairs } from "./context.ts";
+import { Decoder } from "./decoder.ts";
 import { ErrorCopier } from "./graph/error-copier.ts";
-import { warnOfLosses } from "./graph/losses.ts";
 import { findRepairs } from "./graph/repairs.ts";
 import { stringsExceed } from "./graph/string-bytes.ts";
 import { explainRevoked, removedValueErrors, repairableErrors } from "./graph/unsupported-value.ts";
@@ -16,7 +17,6 @@ import { writeInline } from "./types/view-encodings.ts";
 import { isPlainBytes } from "./types/views.ts";
 import * as c from "./wire/constants.ts";
 import { EncodeError, withCallerStack } from "./wire/errors.ts";
-import type { MessageFormat } from "./wire/header.ts";
 import { FULL } from "./wire/output.ts";
 
 /** The options of an `Encoder`. */
@@ -53,11 +53,6 @@ export interface EncoderOptions {
   /** Receives the value's SharedArrayBuffers, for a decoder in the same process. Default: none, which rejects them. */
   shared?: SharedArrayBuffer[];
   /**
-   * The newest message format to write. Format 1 is larger and slower, but every release can read it. A message
-   * that gains nothing from format 2 has format 1 anyway. Default: 2.
-   */
-  format?: MessageFormat;
-  /**
    * Preserves shared objects and cycles. With false, encoding is faster, but an object that occurs twice is written
    * twice, and a cycle is rejected. Functions and ArrayBuffers always keep their identity. Default: true.
    */
@@ -69,16 +64,15 @@ export const ENCODING_NAMES = {
   bufferThreshold: 1,
   bufferFilter: 1,
   references: 1,
-  code: 1,
-  automaticNames: 1,
-  errorStacks: 1,
-  plainErrors: 1,
+  code: "boolean",
+  automaticNames: "boolean",
+  errorStacks: "boolean",
+  plainErrors: "boolean",
   shared: 1,
-  format: 1,
-  identity: 1,
+  identity: "boolean",
 } as const;
 
-const OPTION_NAMES = new OptionNames<EncoderOptions>("Encoder", { ...ENCODING_NAMES, acceptReferences: 1 });
+const OPTION_NAMES = new OptionNames<EncoderOptions>("Encoder", { ...ENCODING_NAMES, acceptReferences: "boolean" });
 
 /** @internal Is notified of the messages of all encoders. */
 export interface EncodeObserver {
@@ -115,8 +109,6 @@ export class Encoder extends ValueWriter {
   declare buffers: Uint8Array[];
   /** The references in the last value, which the decoder needs. Valid until the next call. */
   declare references: object[];
-  /** The newest format that messages may have. */
-  declare format: MessageFormat;
   /** Whether shared objects and cycles are preserved. */
   declare identity: boolean;
   /** Whether store refs are accepted. */
@@ -135,14 +127,15 @@ export class Encoder extends ValueWriter {
   readonly shared: SharedArrayBuffer[] | null;
   private readonly options: EncoderOptions | undefined;
   private active = false;
-  /** @internal False for trial encodings, which must not use up a warning. */
-  warns = true;
+  /** @internal Nobody sees the errors of a trial encoding, so they need no stack. */
+  isTrial = false;
 
   constructor(options?: EncoderOptions) {
     super(stringsExceed);
     checkOptions(options, "{ code: true }", OPTION_NAMES);
     this.bufferThreshold = thresholdOf(options?.bufferThreshold);
     this.bufferFilter = options?.bufferFilter ?? null;
+    if (this.bufferFilter !== null) checkFunction(this.bufferFilter, "bufferFilter");
     this.acceptReferences = options?.acceptReferences ?? options?.references !== undefined;
     this.code = options?.code === true;
     this.errorStacks = options?.errorStacks !== false;
@@ -150,11 +143,12 @@ export class Encoder extends ValueWriter {
     this.namesErrors = options?.plainErrors === true;
     this.automatic = new AutomaticNames(options?.automaticNames === true);
     this.hintsClasses = this.automatic.isEnabled && options?.plainErrors !== true;
+    checkList(options?.shared, "shared");
     this.shared = options?.shared ?? null;
-    this.format = checkFormat(options?.format);
     this.identity = options?.identity !== false;
     this.options = options;
     this.referenceEncoder = options?.references ?? null;
+    if (this.referenceEncoder !== null) checkFunction(this.referenceEncoder.index, "references.index");
   }
 
   /**
@@ -258,8 +252,7 @@ export class Encoder extends ValueWriter {
       return this.repair(value, error);
     } catch (error) {
       const hasUnusedNames = automatic.isSuspended || (this.code && automatic.isEnabled && !automatic.isForced);
-      // Nobody sees the errors of a trial encoding.
-      if (!(hasUnusedNames && error instanceof EncodeError)) throw this.warns ? withCallerStack(error) : error;
+      if (!(hasUnusedNames && error instanceof EncodeError)) throw this.isTrial ? error : withCallerStack(error);
     }
     automatic.force();
     this.ownChunks.clear();
@@ -274,7 +267,6 @@ export class Encoder extends ValueWriter {
   private repair(value: unknown, error: unknown): number {
     if (!(error instanceof EncodeError)) throw error;
     if (repairableErrors.has(error)) this.repairs = this.findRepairs(value);
-    this.checkSuspects(value, false);
     // A bad value may vanish once it is read, as in `os.cpus()`.
     if (this.repairs === null && !removedValueErrors.has(error)) throw error;
     const { format } = this;
@@ -295,15 +287,21 @@ export class Encoder extends ValueWriter {
     let trial: Encoder | undefined;
     return findRepairs(this, value, error => {
       trial ??= new Encoder({ acceptReferences: this.acceptReferences, plainErrors: false });
-      const { hintsClasses, warns } = this;
-      return new ErrorCopier(trial, { usesJson: true, hintsClasses, warns }).run(error) as object;
+      return new ErrorCopier(trial, { usesJson: true, hintsClasses: this.hintsClasses }).run(error) as object;
     });
   }
 
-  /** @internal Called at the end of a message that has `suspects`. */
-  protected checkSuspects(value: unknown, isEncoded: boolean): void {
-    if (isEncoded && this.warns) warnOfLosses(this, this.destination?.valueIn?.(value) ?? value, "$");
-    else this.suspects.clear();
+  /** @internal */
+  roundTrip(value: object): (() => unknown) | null {
+    const { code, acceptReferences, plainErrors } = this;
+    const options = { code, automaticNames: this.automatic.isEnabled, shared: this.shared === null ? undefined : [] };
+    const trial = new Encoder({ ...options, acceptReferences, plainErrors, bufferThreshold: Infinity });
+    trial.isTrial = true;
+    trial.attachment = this.attachment;
+    const message = attempt(() => trial.encode(value));
+    if (message === undefined) return null;
+    const decoder = new Decoder({ ...options, maxWork: Infinity, maxResizable: Infinity });
+    return () => decoder.decodeFrom(message, 0, message.length, null, trial.references);
   }
 
   /** Fast path for a lone Uint8Array. Skips object and range tracking, which dominate the cost of a short message. */
@@ -320,19 +318,16 @@ export class Encoder extends ValueWriter {
     this.stringsCounted = false;
     this.openTables();
     try {
-      let end = this.write(value, 0, 0);
+      let end = this.writeRoot(value);
       if (this.states !== null && this.needsSecondPass()) {
         this.forgetObjects();
         this.openTables();
         this.ownChunks.clear();
-        end = this.write(value, 0, 0);
+        end = this.writeRoot(value);
       }
       if (this.usedRanges.unsettled) end = this.rewriteViews(end);
-      end = this.addHeader(end);
-      if (this.suspects.size > 0) this.checkSuspects(value, true);
-      return end;
+      return this.addHeader(end);
     } catch (error) {
-      this.checkSuspects(value, false);
       throw (error instanceof TypeError ? explainRevoked(this, value, error) : null) ?? error;
     } finally {
       this.active = false;
@@ -343,10 +338,10 @@ export class Encoder extends ValueWriter {
   }
 
   private encodeReentrant(value: unknown): Uint8Array<ArrayBuffer> {
-    const { bufferThreshold, acceptReferences, format, identity } = this;
-    const other = new Encoder({ ...this.options, bufferThreshold, acceptReferences, format, identity });
+    const { bufferThreshold, acceptReferences, identity } = this;
+    const other = new Encoder({ ...this.options, bufferThreshold, acceptReferences, identity });
+    other.format = this.format;
     other.attachment = this.attachment;
-    other.copiesShared = this.copiesShared;
     const message = other.encode(value);
     this.buffers = other.buffers;
     this.references = other.references;
@@ -354,19 +349,16 @@ export class Encoder extends ValueWriter {
   }
 }
 
-/** @internal Returns the value of the `format` option, or its default. */
-export function checkFormat(format: MessageFormat | undefined): MessageFormat {
-  const version = format ?? c.FORMAT_VERSION;
-  if (version === 1 || version === 2) return version;
-  throw new InvalidArgumentError(`format is ${showValue(format)}`, {}, "pass 1 or 2");
+/** Returns `bufferThreshold` in bytes. @throws InvalidArgumentError if it is not a size */
+export function thresholdOf(threshold: Size | undefined): number {
+  const bytes = typeof threshold === "string" ? tryParseSize(threshold) : (threshold ?? c.DEFAULT_BUFFER_THRESHOLD);
+  if (typeof bytes === "number" && bytes >= 0) return bytes;
+  const advice = 'use a number of bytes or a string like "4KiB"';
+  throw new InvalidArgumentError(`bufferThreshold is ${showValue(threshold)}`, {}, advice);
 }
 
-/** Returns `bufferThreshold` in bytes. Only warns about a malformed string, because earlier releases accepted any. */
-export function thresholdOf(threshold: Size | undefined): number {
-  if (typeof threshold !== "string") return threshold ?? c.DEFAULT_BUFFER_THRESHOLD;
-  const bytes = tryParseSize(threshold) ?? Number(threshold);
-  if (!Number.isNaN(bytes)) return bytes;
-  const advice = 'Use a number of bytes or a string like "4KiB".';
-  warnOnce("bufferThreshold", () => `bufferThreshold is ${showValue(threshold)}, and is ignored. ${advice}`);
-  return c.DEFAULT_BUFFER_THRESHOLD;
+/** @throws InvalidArgumentError if the option `name`, which receives buffers, is set to something other than an array */
+export function checkList(list: unknown, name: string): void {
+  if (list !== undefined && !Array.isArray(list))
+    throw new InvalidArgumentError(`${name} is ${showValue(list)}`, {}, "pass an array to receive the buffers");
 }

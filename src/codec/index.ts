@@ -18,7 +18,6 @@ export { FailTuple } from "./inspect/failure.ts";
 export { type InspectOptions, inspectSerializability, type Serializability } from "./inspect/serializability.ts";
 export type { ReferenceEncoder } from "./tables/back-reference-writer.ts";
 export { DecodeError, EncodeError } from "./wire/errors.ts";
-export type { MessageFormat } from "./wire/header.ts";
 
 const debug = +(process.env.PLASMID_CODEC_DEBUG ?? 0);
 if (debug > 0) observeEncoders(debugLog(debug));

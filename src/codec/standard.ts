@@ -1,3 +1,4 @@
+import { isSharedArrayBuffer } from "node:util/types";
 import { effectivePrototypeOf, isObjectPrototype, isRevoked, REVOKED } from "./classes/unsupported-reasons.ts";
 import { stringsExceed } from "./graph/string-bytes.ts";
 import { describe } from "./graph/unsupported-value.ts";
@@ -129,6 +130,7 @@ export class StandardWriter {
   }
 
   private writeBin(bytes: Uint8Array, p: number): number {
+    if (isSharedArrayBuffer(bytes.buffer)) this.refuse("shared memory", "encode a copy: .slice()");
     if (bytes.length === 0 && (bytes.buffer as ArrayBuffer).detached)
       this.refuse("a detached buffer", "encode it before it is detached");
     return this.output.writeBytes(bytes, this.output.writeBinHeader(bytes.length, p));
@@ -136,6 +138,7 @@ export class StandardWriter {
 
   private writeMembers(object: object, p: number): number {
     this.refuseSymbols(object);
+    if (Object.hasOwn(object, "toJSON")) this.refuseHiddenJson(object);
     const children = membersOf(object as Record<string, unknown>);
     this.open(object, children, children.length, memberStep);
     return this.output.writeMapHeader(children.length / 2, p);
@@ -159,6 +162,12 @@ export class StandardWriter {
       if (!Object.prototype.propertyIsEnumerable.call(object, key)) continue;
       this.refuse("an object with a symbol key", "use a string key");
     }
+  }
+
+  /** The copy's JSON would show what the method hides. */
+  private refuseHiddenJson(object: object): void {
+    if (typeof Reflect.get(object, "toJSON") === "function")
+      this.refuse("an object with its own toJSON method", "encode the result of that");
   }
 
   private open(value: object, children: readonly unknown[], count: number, step: Step): void {

@@ -1,11 +1,10 @@
 import { FreedError, NotSealedError, ObjectLostError, SpillError, TimedOutError } from "../base/errors.ts";
-import { formatOf } from "../codec/wire/header.ts";
 import type { EncodedValue } from "../object/item.ts";
 import { idText, type ObjectRef } from "../object/ref.ts";
 import { attachmentOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { PART_FETCH_TIMEOUT_MS } from "../store/timeouts.ts";
-import { applied, type Converted, convertMessage } from "./convert.ts";
+import { applied, type Flattened, flattenMessage } from "./flatten.ts";
 import { partRefsOf } from "./stored-parts.ts";
 
 /** An object being copied. `K` is the type of the key that identifies a finished copy. */
@@ -38,9 +37,7 @@ interface Copy<K> {
 
 /** The form in which objects are copied. */
 export interface CopyForm {
-  /** The latest message format. */
-  format: number;
-  /** Whether parts are copied as objects of their own, rather than merged into the values. Needs format 3. */
+  /** Whether parts are copied as objects of their own, rather than merged into the values. */
   sharesParts: boolean;
 }
 
@@ -50,9 +47,9 @@ interface OpenObject<K> {
   readonly containers: Containers;
   /** The copies of the references that have been processed so far. */
   readonly contained: K[];
-  /** Set on the first read, after any format conversion, because converting can change the references. */
+  /** Set on the first read, after merging any parts, because that changes the references. */
   references?: readonly ObjectRef[];
-  converted?: Converted | undefined;
+  flattened?: Flattened;
   parts?: ReadonlyMap<number, ObjectRef>;
   loss?: Error | undefined;
 }
@@ -109,7 +106,7 @@ export class ObjectCopier<K> {
       return await this.#store.lease(ref).useInternally(async leased => {
         const stored = leased as EncodedValue;
         if (top.references === undefined) await this.#open(top, stored);
-        const message = top.converted === undefined ? stored : applied(this.#store, stored, top.converted);
+        const message = top.flattened === undefined ? stored : applied(this.#store, stored, top.flattened);
         top.references ??= message.references;
         if (contained.length < top.references.length) return undefined;
         const done = { key: await copy({ ref, message, contained, containers, loss }), loss };
@@ -133,17 +130,15 @@ export class ObjectCopier<K> {
   }
 
   async #open(object: OpenObject<K>, stored: EncodedValue): Promise<void> {
-    object.converted = await this.#convert(stored);
-    if (object.converted !== undefined) return;
-    object.parts = partRefsOf(stored);
+    const parts = partRefsOf(stored);
+    if (parts.size === 0) return;
+    if (!this.#form.sharesParts) {
+      object.flattened = await flattenMessage(this.#store, stored);
+      return;
+    }
+    object.parts = parts;
     // Parts may be on another node.
-    if (object.parts.size > 0) await this.#store.wait([...object.parts.values()], { timeoutMs: PART_FETCH_TIMEOUT_MS });
-  }
-
-  #convert(message: EncodedValue): Promise<Converted> | undefined {
-    const { format, sharesParts } = this.#form;
-    const fits = formatOf(message.inband) <= format && (sharesParts || partRefsOf(message).size === 0);
-    return fits ? undefined : convertMessage(this.#store, message, format);
+    await this.#store.wait([...parts.values()], { timeout: PART_FETCH_TIMEOUT_MS });
   }
 }
 
@@ -157,7 +152,7 @@ export function isUnreadable(store: Store, error: unknown): error is Error {
   return [FreedError, ObjectLostError, NotSealedError, TimedOutError].some(Class => error instanceof Class);
 }
 
-/** Whether a retained object could not be copied although nobody has freed it. A ref with slot 0 was dead before. */
-export function isLoss(store: Store, ref: ObjectRef, error: Error): boolean {
+/** Whether a contained object could not be copied although nobody has freed it. A ref with slot 0 was dead before. */
+function isLoss(store: Store, ref: ObjectRef, error: Error): boolean {
   return ref.slot !== 0 && (!(error instanceof FreedError) || store.contains(ref));
 }

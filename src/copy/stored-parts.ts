@@ -33,7 +33,7 @@ export async function withParts<R>(
       // A lease would block while it reads from disk, and can't wait for another node.
       const state = inspectorOf(store).objectInfo(ref)?.state;
       if (state !== "sealed" && !(state === "spilled" && attachmentOf(store).spilled.readsFromDisk))
-        await store.get(ref, { timeoutMs: PART_FETCH_TIMEOUT_MS });
+        await store.get(ref, { timeout: PART_FETCH_TIMEOUT_MS });
       leases.set(index, store.lease(ref));
     }
     return await work(new Map(leases.entries().map(([index, { value }]) => [index, value as EncodedValue])));

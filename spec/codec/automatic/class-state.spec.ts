@@ -1,5 +1,5 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { PAIRS, Project, RUNTIMES } from "./project.ts";
+import { EACH, PAIRS, Project, RUNTIMES } from "./project.ts";
 
 setDefaultTimeout(120_000);
 
@@ -9,7 +9,7 @@ const project = new Project({
     export class Price { static FREE = Object.assign(new Price(), { tags: [] }); static vat = 0; net = 100; get gross() { return this.net * (1 + Price.vat); } }
     export class Offer extends Price {}
     export class Table { static rates = new Map([["vat", { rate: 0 }]]); get gross() { return 100 * (1 + Table.rates.get("vat").rate); } }
-    export class Rule { static tax = (net: number): number => net; get gross() { return Rule.tax(100); } }
+    export class Rule { static tax = (net) => net; get gross() { return Rule.tax(100); } }
     class Base { static vat = 0; get gross() { return 100 * (1 + Base.vat); } }
     export class Item extends Base {}
     export const settings = { vat: 0 };
@@ -23,7 +23,7 @@ const project = new Project({
     export class Cart {
       static EMPTY = new Cart();
       static helper = new Helper();
-      static label = (n: number) => n + ' items';
+      static label = (n) => n + " items";
       static of() { return new Cart(); }
       items = [];
       get gross() { return 100; }
@@ -49,10 +49,6 @@ const project = new Project({
       [Symbol.for("plasmid.reduce")]() { return [Money, [this.#net]]; }
       equals(other) { return this.#net === other.#net; }
       get gross() { return this.#net * (1 + Money.vat); }
-    }
-    export class Format {
-      static parse = text => { const unit = "EUR"; return text + unit; };
-      static parts = { big(n) { /* or more */ return n > 1000000 ? true : undefined; } };
     }`,
   "rates.js": `export let vat = 0; export const raise = () => (vat = 0.25); export const gross = net => net * (1 + vat);`,
 });
@@ -65,7 +61,7 @@ const READ = `
     own: classes.map(type => new type().gross),
     copied: classes.filter((type, i) => values[i].constructor !== type).map(type => type.name),
     foreign: classes.filter((type, i) => !(values[i] instanceof type)).map(type => type.name),
-    warned: warnings.map(text => /LOSSY_VALUE The static fields.* of the class (\\w+) differ/.exec(text)?.[1] ?? text),
+    warned: warnings.map(text => /CLASS_COPY The static fields.* of the class (\\w+) differ/.exec(text)?.[1] ?? text),
   });`;
 const SAVE = "save(classes.map(type => new type()), { code: true });";
 
@@ -117,10 +113,7 @@ describe.each(PAIRS)("an exported class that %s sends as code to %s", (writer, r
     });
     expect(await run(reader, `raise(); ${READ}`)).toMatchObject({ gross: [125, 125], copied: [], warned: [] });
     const uncaptured = `import { Direct, Indirect } from "./captured.js"; const classes = [Direct, Indirect]; ${READ}`;
-    expect((await project.run(reader, uncaptured)).warned).toEqual([
-      expect.stringMatching(/own class Direct, and ignores the sender's values of vat, because/),
-      expect.stringMatching(/own class Indirect, and ignores the sender's values of rates, because/),
-    ]);
+    expect(await project.run(reader, uncaptured)).toMatchObject({ gross: [125, 125], copied, foreign: [] });
   });
 
   test("is the reader's own if it compares private fields, and only a counter differs", async () => {
@@ -128,15 +121,25 @@ describe.each(PAIRS)("an exported class that %s sends as code to %s", (writer, r
     const program = `${imports} const stored = await load({ code: true });
       await print([stored.gross, await failure(() => new Money().equals(stored)) === undefined, warnings]);`;
     await project.run(writer, `${imports} save(new Money(), { code: true });`);
-    expect(await project.run(reader, program)).toEqual([100, true, [expect.stringContaining("static counters")]]);
+    expect(await project.run(reader, program)).toEqual([100, true, []]);
     await project.run(writer, `${imports} Money.vat = 0.25; save(new Money(), { code: true });`);
     expect(await project.run(reader, program)).toEqual([125, false, [expect.stringContaining("are not shared")]]);
   });
 });
 
-test("Bun recognizes its static functions in the source that Node.js has sent", async () => {
-  const imports = `import { Format } from "./money.js";`;
-  await project.run("node", `${imports} save(Format, { code: true });`);
-  const program = `${imports} await print([await load({ code: true }) === Format, warnings]);`;
-  expect(await project.run("bun", program)).toEqual([true, []]);
+test.each([
+  ['n => n + " €"', 'n => n + "€"', "5 €"],
+  ["n => n + ` €`", "n => n + `€`", "5 €"],
+  ['n => n + ";"', 'n => n + ""', "5;"],
+  ['n => "5 ".replace(/5 /, n)', 'n => "5 ".replace(/5/, n)', "5"],
+])("a static function %s is not taken for the reader's %s", async (sent, own, expected) => {
+  for (const runtime of EACH) {
+    const imports = `import { Format } from "./format.js";`;
+    const read = `${imports} const type = await load({ code: true }); await print([type.price(5), type === Format]);`;
+    project.write({ "format.js": `export class Format { static price = ${sent}; }` });
+    await project.run(runtime, `${imports} save(Format, { code: true });`);
+    expect(await project.run(runtime, read)).toEqual([expected, true]);
+    project.write({ "format.js": `export class Format { static price = ${own}; }` });
+    expect(await project.run(runtime, read)).toEqual([expected, false]);
+  }
 });

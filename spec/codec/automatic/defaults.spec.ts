@@ -24,7 +24,24 @@ const project = new Project({
     export class Shape { points = []; }
     export class Dot extends Shape {}
     export class Line extends Shape {}
-    Object.assign(Shape, { DOT: new Dot(), LINE: new Line() });`,
+    Object.assign(Shape, { DOT: new Dot(), LINE: new Line() });
+    export class Plan {
+      static FREE = new Plan();
+      static PAID = new Plan();
+      limits = new Map([["seats", { max: 1 }]]);
+      tags = new Set();
+      since = new Date(0);
+      url = new URL("https://example.com/?a=1");
+    }
+    export class Color { static RED = new Color(); static BLUE = new Color(); #hex = 1; names = []; }
+    class Wire { sent = 0; pending = Promise.resolve(); }
+    export class Sink { static A = new Sink(); static B = new Sink(); #id = 1; names = []; wire = new Wire(); }
+    export class Part {
+      static BYTES = new Part(Uint8Array.of(1));
+      static PATTERN = new Part(/a/g);
+      static MAP = new Part(Object.freeze(new Map()));
+      constructor(part) { this.parts = [part]; }
+    }`,
 });
 
 const SETUP = `
@@ -36,7 +53,7 @@ const SETUP = `
   using fresh = Cache.open("fresh", options);
   using shared = Cache.open("shared", { ...options, decoded: "shared" });
   const put = (name, value) => store.put(value, { name, replace: true, pin: "name" });
-  const warned = async () => (await new Promise(setImmediate), warnings.map(text => /LOSSY_VALUE The constant (\\S+) .*Object.freeze/.exec(text)?.[1] ?? text));`;
+  const throws = change => { try { change(); } catch (error) { return error instanceof TypeError; } return false; };`;
 
 describe.each(EACH)("constants on %s", runtime => {
   test("a lone one that holds a mutable object is read as a copy", async () => {
@@ -54,84 +71,74 @@ describe.each(EACH)("constants on %s", runtime => {
         classes: [...new Set(reads.flat().map(value => value.constructor.name))],
         frozen: [...defaults, m.Cart.EMPTY.items].filter(Object.isFrozen),
         items: [fresh.get("ada").items, fresh.get("bob").items, m.Cart.EMPTY.items],
-        warned: await warned(),
+        warnings,
       });`;
     expect(await project.run(runtime, program)).toEqual({
       leaked: [],
       classes: ["Cart", "Basket", "Stock", "Period"],
       frozen: [],
       items: [["ada"], ["bob"], []],
-      warned: ["Cart.EMPTY", "NO_BASKET", "Stock.NONE", "Period.FIRST"],
+      warnings: [],
     });
   });
 
-  test("every update gets a copy of a lone one, and stores the constant again if it leaves that alone", async () => {
+  test("an update reads one like any other read, and cannot change it", async () => {
     const program = `${SETUP}
       const { ZERO } = m.Tally;
-      const bump = value => (value.changed.count++, value);
-      const value = { changed: ZERO, large: new Uint8Array(1 << 16) };
+      const seen = [];
+      const bump = value => (seen.push(value.tally === ZERO), value.tally.count++, value);
       const inMap = map => map.with([["a", bump(map.get("a"))]]);
-      const later = change => async old => (await new Promise(setImmediate), change(old));
-      const results = [];
-      for (const update of [() => store.update("v", bump), () => store.updateAsync("v", later(bump))]) {
-        put("v", value);
-        await update();
-        results.push(await store.get("v"));
-      }
-      for (const update of [() => store.update("v", inMap), () => store.updateAsync("v", later(inMap))]) {
-        put("v", SharedMap.from([["a", value], ["b", value]]));
-        await update();
-        results.push((await store.get("v")).get("a"));
-      }
-      for (const cache of [fresh, shared]) {
-        cache.set("v", value);
-        cache.get("v");
-        cache.update("v", bump);
-        results.push(cache.get("v"));
-      }
-      using small = Store.open("small", { ...options, capacity: "2MiB", spill: { directories: [process.cwd()] } });
-      small.put(value, { name: "v", pin: "name" });
-      for (let i = 0; i < 40; i++) await small.putAsync(new Uint8Array(1 << 16), { name: "" + i, pin: "name" });
-      const wasSpilled = small.objects().find(({ name }) => name === "v").state === "spilled";
-      results.push(await small.updateAsync("v", bump));
-
-      const kept = [(await store.get("v")).get("b").changed];
-      put("user", { tally: ZERO, visits: 0 });
-      shared.set("other", ZERO);
-      store.update("user", user => (kept.push(shared.get("other")), { ...user, visits: 1 }));
-      const { promise, resolve } = Promise.withResolvers();
-      await store.updateAsync("v", async map => (promise.then(() => kept.push(map.get("b").changed)), map));
-      await (resolve(), promise);
-      kept.push((await store.get("user")).tally);
-      await print([results.map(one => one.changed.count), ZERO.count, wasSpilled, kept.map(one => one === ZERO), await warned()]);`;
-    expect(await project.run(runtime, program)).toEqual([
-      Array(7).fill(1),
-      0,
-      true,
-      Array(4).fill(true),
-      ["Tally.ZERO"],
-    ]);
+      put("v", { tally: ZERO });
+      put("map", SharedMap.from([["a", { tally: ZERO }]]));
+      for (const cache of [fresh, shared]) cache.set("v", { tally: ZERO });
+      const errors = [];
+      for (const update of [
+        () => store.update("v", bump),
+        () => store.updateAsync("v", async old => bump(await old)),
+        () => store.update("map", inMap),
+        () => fresh.update("v", bump),
+        () => shared.update("v", bump),
+      ]) await Promise.try(update).catch(error => errors.push(error.name));
+      store.update("v", old => ({ ...old, visits: 1 }));
+      await print([errors, seen, ZERO.count, (await store.get("v")).tally === ZERO, warnings]);`;
+    expect(await project.run(runtime, program)).toEqual([Array(5).fill("TypeError"), Array(5).fill(true), 0, true, []]);
   });
 
-  test("the others keep their identity, are not frozen by a cache, and warn only if an update modifies them", async () => {
+  test("the others keep their identity by every route, and their first read freezes them deeply", async () => {
     const program = `${SETUP}
-      const fixed = [m.Sealed.ONE, m.Role.ADMIN, m.LOW, m.Mode.FAST, m.SLOW, m.Shape.DOT];
-      const all = [...fixed, m.Tally.ZERO, m.Rule.ANY, m.Grant.NONE];
-      const lost = (read, written) => written.flatMap((value, i) => (read[i] === value ? [] : [value.constructor.name]));
+      const all = [m.Sealed.ONE, m.Role.ADMIN, m.LOW, m.Mode.FAST, m.SLOW, m.Shape.DOT, m.Tally.ZERO, m.Rule.ANY, m.Grant.NONE, m.Plan.FREE, m.Color.RED];
+      const lost = read => all.flatMap((value, i) => (read[i] === value ? [] : [value.constructor.name]));
+      const { limits, tags, since, url } = m.Plan.FREE;
+      const parts = [...all.slice(1), m.Sealed.ONE.items, m.Role.ADMIN.rights, m.Layout.DEFAULT.columns, limits.get("seats"), m.Color.RED.names];
       put("all", all);
-      put("fixed", fixed);
-      const results = [await store.get("all"), await Store.open("shop", { unknown: "keep" }).get("all")];
+      const frozenEarly = parts.filter(Object.isFrozen);
+      const results = [await store.get("all"), await Store.open("shop", { unknown: "keep" }).get("all"), store.current("all").value];
+      // From here on, the frozen constants are written.
       for (const cache of [fresh, shared]) results.push(await cache.getOrSet("all", () => all), cache.get("all"));
-      let inUpdate;
-      store.update("fixed", old => (inUpdate = old));
-      const frozen = [...all.slice(1), m.Sealed.ONE.items, m.Role.ADMIN.rights, m.Layout.DEFAULT].filter(Object.isFrozen);
-      put("part", [m.Role.ADMIN, m.Role.ADMIN.rights]);
-      store.update("part", old => (old[1].push("copied"), old));
-      const early = await warned();
-      store.update("fixed", old => (old[0].items.push(1), old));
-      await print([results.flatMap(read => lost(read, all)), lost(inUpdate, fixed), frozen, early, await warned()]);`;
-    const modified = expect.stringContaining("Sealed.ONE was modified");
-    expect(await project.run(runtime, program)).toEqual([[], [], [], [], [modified]]);
+      store.update("all", old => (results.push(old), old));
+      results.push(await store.get("all"), store.current("all").value, SharedMap.from([[1, all]]).get(1));
+      const withCode = Store.open("shop", { code: true });
+      const sent = await withCode.get(withCode.put(m.Plan.FREE));
+      const changes = [() => limits.clear(), () => tags.add(1), () => since.setTime(1), () => (url.hash = "a"), () => url.searchParams.sort()];
+      await print([frozenEarly, results.flatMap(lost), parts.filter(part => !Object.isFrozen(part)), changes.map(throws), sent === m.Plan.FREE, warnings]);`;
+    expect(await project.run(runtime, program)).toEqual([[], [], [], Array(5).fill(true), true, []]);
+  });
+
+  test("one that cannot be frozen is read as a copy, and left alone", async () => {
+    const program = `${SETUP}
+      const all = [m.Part.BYTES, m.Part.PATTERN, m.Part.MAP];
+      put("all", all);
+      const read = await store.get("all");
+      await print([read.map((one, i) => one instanceof m.Part && one.parts[0] !== all[i].parts[0]), all.filter(Object.isFrozen)]);`;
+    expect(await project.run(runtime, program)).toEqual([[true, true, true], []]);
+  });
+
+  test("one that is stored by name is frozen, except for the resources that it holds", async () => {
+    const program = `${SETUP}
+      put("v", m.Sink.A);
+      const sink = await store.get("v");
+      await print([sink === m.Sink.A, ...[sink, sink.names, sink.wire].map(Object.isFrozen)]);`;
+    expect(await project.run(runtime, program)).toEqual([true, true, true, false]);
   });
 
   test("a reader that has written nothing sees which exports have siblings", async () => {

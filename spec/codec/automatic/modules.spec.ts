@@ -147,15 +147,16 @@ describe.each(PAIRS)("from %s to %s", (writer, reader) => {
     expect(await project.run(reader, `${imports} await print((await load()) instanceof Circle);`)).toBe(true);
   });
 
-  test("two versions of a package stay apart, and another major version warns", async () => {
+  test("two versions of a package stay apart, and another major version is refused", async () => {
     const imports = `import { Unit } from "units"; import { OldUnit } from "a-wrapper";`;
     const read = `await print([(await load()).map(unit => unit.version), warnings]);`;
     await project.run(writer, `${imports} save([new OldUnit(), new Unit()]);`);
     expect(await project.run(reader, imports + read)).toEqual([["1.0.0", "2.0.0"], []]);
-    expect(await project.run(reader, `import "units"; ${read}`)).toEqual([
-      ["2.0.0", "2.0.0"],
-      [expect.stringMatching(/^PLASMID_OTHER_VERSION .*units 1.0.0, and is read with 2.0.0/)],
-    ]);
+    expect(await project.run(reader, `import "units"; await print(await failure(load));`)).toMatch(
+      /stored with units 1.0.0, but this process has 2.0.0.*\{ resolve \}/,
+    );
+    const resolving = `import { Unit } from "units"; await print((await load({ resolve: () => Unit })).map(unit => unit.version));`;
+    expect(await project.run(reader, resolving)).toEqual(["2.0.0", "2.0.0"]);
   });
 
   test("a reader says which module to import, and takes resolve, imports and unknown", async () => {
@@ -201,7 +202,7 @@ describe.each(PAIRS)("from %s to %s", (writer, reader) => {
     await project.run(writer, `${imports} save(Role.ADMIN);`);
     expect(await project.run(reader, read)).toEqual([true, [], []]);
     await project.run(writer, `${imports} Role.ADMIN.rights.push("all"); save(Role.ADMIN);`);
-    expect(await project.run(reader, read)).toEqual([false, ["all"], [expect.stringContaining("Role.ADMIN differs")]]);
+    expect(await project.run(reader, read)).toEqual([false, ["all"], []]);
   });
 
   test("with code, a reader uses its own class if it has the module, and otherwise the source", async () => {
@@ -236,11 +237,14 @@ describe.each(EACH)("on %s", runtime => {
     expect(await project.run(runtime, program)).toContain("part of a bundle");
   });
 
-  test("a variable is not a name, and invalid options warn", async () => {
+  test("a variable is not a name, and invalid options are refused", async () => {
     const program = `import { order } from "./src/order.js";
-      await print([await failure(() => save(order, { imports: "x", resolve: 5, unknown: "drop" })), warnings]);`;
-    const [message, warnings] = await project.run(runtime, program);
-    expect([message, warnings.length]).toEqual([expect.stringContaining("exported as a variable"), 3]);
+      const failures = [];
+      for (const options of [{}, { imports: "x" }, { resolve: 5 }, { unknown: "drop" }])
+        failures.push(await failure(() => save(order, options)));
+      await print(failures);`;
+    const starts = ["exported as a variable", 'imports is "x"', "resolve is 5", 'unknown is "drop"'];
+    expect(await project.run(runtime, program)).toEqual(starts.map(text => expect.stringContaining(text)));
   });
 
   test("a module that is loaded after many searches in vain is found at once", async () => {

@@ -27,7 +27,7 @@ const MODULE = "auto:plasmid-store/spec/codec/automatic/exported";
 const write = (value: unknown, options?: EncodeOptions) => encode(value, { ...AUTOMATIC, ...options });
 const copy = <T>(value: T, code = false): T => decode(write(value, { code }), { ...AUTOMATIC, code }) as T;
 const moduleOfMoney = () => (decode(write(new Money(1)), { unknown: "keep" }) as OpaqueValue).class.module!;
-const lossOf = (value: unknown) => inspectSerializability(value, { code: false, stream: null }).losses[0]?.reason;
+const refusalOf = (value: unknown) => inspectSerializability(value, { code: false, stream: null }).failures[0]?.reason;
 
 describe("what travels by its export", () => {
   test("instances, with their cycles and base types", () => {
@@ -118,7 +118,7 @@ describe("what travels by its export", () => {
         true,
       ]);
     }
-    expect([Object.isFrozen(Role.ADMIN), Object.isFrozen(app.Color.RED)]).toEqual([false, false]);
+    expect([Object.isFrozen(Role.ADMIN), Object.isFrozen(app.Color.RED)]).toEqual([true, true]);
   });
 });
 
@@ -148,21 +148,15 @@ describe("what is refused", () => {
     expect(() => write(encode)).toThrow("can't be encoded");
   });
 
-  test("signs of state outside the instance cause a warning", () => {
-    expect(lossOf(new app.Texture())).toContain("dispose(), so it may hold a resource");
-    expect(lossOf(new app.Ticket())).toMatch(/close\(\).*if copies do work, register\(\)/);
-    expect(lossOf(new app.Slots())).toContain("the object TOMBSTONE");
-    expect(lossOf(new app.Labelled())).toContain("WeakMap");
-    expect([new Money(1), new app.Scaled(), new app.Tally(), Role.ADMIN].map(lossOf).filter(Boolean)).toEqual([]);
-    register("Ticket", app.Ticket);
+  test("signs of state outside the instance are refused, and register ends those that prove nothing", () => {
+    expect(refusalOf(new app.Texture())).toMatch(/dispose\(\).*if copies do work, register\(\)/);
+    expect(refusalOf(new app.Labelled())).toContain("WeakMap");
+    const accepted = [new Money(1), new app.Scaled(), new app.Tally(), new app.Ticket(), new app.Slots(), Role.ADMIN];
+    expect(accepted.map(refusalOf).filter(Boolean)).toEqual([]);
     register("Texture", app.Texture);
     try {
-      expect([lossOf(new app.Ticket()), lossOf(new app.Texture())]).toEqual([
-        undefined,
-        expect.stringContaining("dispose"),
-      ]);
+      expect(refusalOf(new app.Texture())).toBeUndefined();
     } finally {
-      unregister("Ticket");
       unregister("Texture");
     }
   });
@@ -215,12 +209,16 @@ describe("bytes from outside", () => {
 describe("a value that needs no automatic name gets none", () => {
   const hiding = (hidden: unknown) => Object.defineProperty({ id: 1 }, "hidden", { value: hidden });
 
-  test.each([new Money(1), app.ascending, { nested: [new Money(1)] }])(
+  test.each([new Money(1), [[app.ascending]], { nested: [new Money(1)] }])(
     "a non-enumerable property is still omitted",
     hidden => {
       expect(Reflect.ownKeys(decode(write(hiding(hidden))) as object)).toEqual(["id"]);
     },
   );
+
+  test("unless it is a method", () => {
+    expect(decode(write(hiding(app.ascending)), { automaticNames: true })).toHaveProperty("hidden", app.ascending);
+  });
 
   test("but it is kept if the value needs names anyway, in either order", () => {
     for (const value of [
@@ -335,9 +333,9 @@ describe("constants", () => {
   });
 
   test("one whose contents differ is copied, so that no data is lost", () => {
-    Role.fallback.name = "changed";
-    const bytes = write(Role.fallback);
-    Role.fallback.name = "fallback";
-    expect([(decode(bytes, AUTOMATIC) as app.Role).name, Role.fallback.name]).toEqual(["changed", "fallback"]);
+    app.Settings.instance.part = "changed";
+    const bytes = write(app.Settings.instance);
+    app.Settings.instance.part = null;
+    expect([(decode(bytes, AUTOMATIC) as app.Settings).part, app.Settings.instance.part]).toEqual(["changed", null]);
   });
 });

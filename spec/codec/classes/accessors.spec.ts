@@ -1,6 +1,7 @@
-import { expect, spyOn, test } from "bun:test";
-import { toFormat1 } from "../../../src/codec/convert.ts";
+import { expect, test } from "bun:test";
 import { capture, decode, encode } from "../../../src/codec/index.ts";
+import { InertDecoder } from "../../../src/codec/inert-decoder.ts";
+import { encodeError } from "../refused.ts";
 
 const code = { code: true };
 const send = <T>(value: T): T => decode(encode(value, code), code) as T;
@@ -45,8 +46,7 @@ const PLACES: Record<string, (value: Cart) => Cart> = {
         () => ({ value }),
       ),
     )(),
-  "converted to format 1": value =>
-    decode(toFormat1({ inband: encode(value, code), buffers: [], references: [] }), code) as Cart,
+  "rewritten without its code": value => decode(encode(new InertDecoder().decode(encode(value, code))), code) as Cart,
 };
 
 for (const [place, through] of Object.entries(PLACES)) {
@@ -89,8 +89,7 @@ test("a getter shares captured variables with the methods", () => {
   expect([back.next(), back.count, n]).toEqual([1, 1, 0]);
 });
 
-test("a getter that can't be sent is stored as its value, with a warning", () => {
-  using warn = spyOn(process, "emitWarning").mockImplementation(() => {});
+test("a getter that can't be sent is refused beside methods, and otherwise stored as its value", () => {
   const socket = Object.assign(Promise.resolve(), { port: 80 });
   const getters = {
     uncaptured: () => socket.port,
@@ -102,8 +101,8 @@ test("a getter that can't be sent is stored as its value, with a warning", () =>
     shadowing: new Function("performance", "return () => performance.port")(socket),
   };
   for (const [key, get] of Object.entries(getters)) {
-    const back = send([Object.defineProperty({ close() {} }, key, { get, enumerable: true })]);
-    expect(Reflect.get(back[0]!, key)).toBe(80);
-    expect(warn.mock.calls.at(-1)![0]).toMatch(new RegExp(`^\\$\\[0\\]: .* accessor ${key} `));
+    const withGetter = (object: object) => [Object.defineProperty(object, key, { get, enumerable: true })];
+    expect(Reflect.get(send(withGetter({}))[0]!, key)).toBe(80);
+    expect(encodeError(withGetter({ close() {} }), code).path).toStartWith("$[0]");
   }
 });

@@ -12,6 +12,7 @@ import { isDeepStrictEqual } from "node:util";
 import { createGzip } from "node:zlib";
 import { type Callable, decode, encode, encodeAsync, inspectSerializability } from "../../../src/codec/index.ts";
 import { SharedMap } from "../../../src/collections/index.ts";
+import { encodeIn } from "../in-format.ts";
 import { name, unnameAfterEach } from "../named.ts";
 import { encodeError } from "../refused.ts";
 
@@ -23,7 +24,7 @@ class Job extends EventEmitter {
 
 const ROUTES: Record<string, (job: Job) => Job> = {
   "a message": job => decode(encode(job)) as Job,
-  "format 1": job => decode(encode(job, { format: 1 })) as Job,
+  "format 1": job => decode(encodeIn(1, job)) as Job,
   "a long list": job => (decode(encode([...Array.from({ length: 99 }, () => new Job()), job])) as Job[])[99]!,
   "a collection": job => SharedMap.from([["job", job]]).get("job")!,
   "a reader without the class": job => {
@@ -79,7 +80,7 @@ test.each([false, true])(
     const job = new Job({ captureRejections });
     expect(encodeError(job).message).toContain('call register("Job", Job)');
     name("Job", Job);
-    expect(inspectSerializability(job, { stream: null })).toMatchObject({ failures: [], losses: [] });
+    expect(inspectSerializability(job, { stream: null })).toMatchObject({ failures: [] });
   },
 );
 

@@ -14,7 +14,7 @@ describe("a non-enumerable property that cannot be encoded is left out", () => {
   const lock = () => 1;
   const cases: [string, Record<PropertyKey, unknown>][] = [
     ["an object under an unregistered symbol", { [Symbol("x")]: {} }],
-    ["a function", { run: lock }],
+    ["a function under a symbol", { [Symbol.for("run")]: lock }],
     ["an unregistered symbol", { mark: Symbol("x") }],
     ["a Promise", { [Symbol.for("spec")]: Promise.resolve(1) }],
     ["an object with a deeply nested function", { admin: { list: [1, new Map([["k", { lock }]])] } }],

@@ -3,6 +3,7 @@
 import { expect, test } from "bun:test";
 import { createRequire } from "node:module";
 import { decode, encode } from "../../../src/codec/index.ts";
+import { encodeIn } from "../in-format.ts";
 import { name, unnameAfterEach } from "../named.ts";
 import { encodeError } from "../refused.ts";
 
@@ -12,8 +13,8 @@ unnameAfterEach();
 const { version } = createRequire(import.meta.url)("lmdb") as { version: object };
 
 test("a plain object of a native addon is data", () => {
-  for (const options of [{}, { standard: true }, { format: 1 }] as const)
-    expect(decode(encode([version], options))).toEqual([{ ...version }]);
+  for (const message of [encode([version]), encode([version], { standard: true }), encodeIn(1, [version])])
+    expect(decode(message)).toEqual([{ ...version }]);
 });
 
 test("a built-in that lost its prototype does not pass for a similar object of an addon", () => {

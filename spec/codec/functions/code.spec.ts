@@ -568,22 +568,18 @@ describe("classes", () => {
     expect(() => encode(new named())).toThrow("#private");
   });
 
-  test("#private methods are missing on decoded instances, because only a constructor adds them", () => {
+  test("with #private methods can be sent, but not their instances, to which only a constructor adds them", () => {
     class Meter {
       value = 4;
       #double() {
         return this.value * 2;
       }
-      read() {
-        return this.value;
-      }
       readDouble() {
         return this.#double();
       }
     }
-    const [type, meter] = sent([Meter, new Meter()] as const);
-    expect([new type().readDouble(), meter.read()]).toEqual([8, 4]);
-    expect(() => meter.readDouble()).toThrow(TypeError);
+    expect(new (sent(Meter))().readDouble()).toBe(8);
+    expect(() => sent([Meter, new Meter()])).toThrow("#private members");
   });
 
   test("can hold their own instances in a static field", () => {

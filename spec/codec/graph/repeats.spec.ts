@@ -6,6 +6,7 @@ import fc from "../../support/fast-check.ts";
 import { scaled } from "../../support/long.ts";
 import { graph } from "../arbitraries.ts";
 import { be32 } from "../bytes.ts";
+import { encodeIn } from "../in-format.ts";
 import { decodeError, encodeError } from "../refused.ts";
 import { expectSame } from "../same.ts";
 import { Point, Ring } from "../sample-classes.ts";
@@ -44,17 +45,13 @@ describe("the choice of format", () => {
   test("a message that format 2 would not shorten much is the same in both formats", () => {
     const once = keyed(500, i => ({ [`only ${i}`]: `text ${i}` }));
     for (const value of [[{ id: 1 }, { id: 2 }], ["again", "again"], once]) {
-      expect(encode(value)).toEqual(encode(value, { format: 1 }));
+      expect(encode(value)).toEqual(encodeIn(1, value));
     }
   });
 
-  test("`format: 1` never writes format 2, and does not affect the next call", () => {
+  test("an encoder that is limited to format 1 never writes format 2", () => {
     const value = keyed(100, i => ({ index: i, text: "repeated" }));
-    expect(formatOf(encode(value, { format: 1 }))).toBe(1);
-    expect(formatOf(encode(value, {}))).toBe(2);
-    expect(formatOf(encode(value, { format: 1, errorStacks: false }))).toBe(1);
-    expect(formatOf(new Encoder({ format: 1 }).encode(value))).toBe(1);
-    expect(() => encode(value, { format: 3 as never })).toThrow("format is 3");
+    expect([formatOf(encodeIn(1, value)), formatOf(encode(value))]).toEqual([1, 2]);
   });
 
   test("`encodeInto` writes the same bytes as `encode`, which copies large arrays last", () => {
@@ -255,6 +252,13 @@ describe("repeated strings", () => {
   test("labels are still found among long strings that never repeat", () => {
     const value = [PRIMER, keyed(5000, i => [`a text that occurs only once, number ${i}`, `label ${i % 7}`])];
     expect(occurrences(roundTrip(value), "label")).toBe(7);
+  });
+
+  test("a property with a few dozen values keeps its references beside those that never repeat", () => {
+    const owner = (i: number) => `owner${(i * i * 7 + (i >> 2)) % 25}@example.org`;
+    const bytes = roundTrip([PRIMER, list(60, i => ({ id: `id ${i}`, owner: owner(i), state: `state ${i % 3}` }))]);
+    expect(occurrences(bytes, "@example.org")).toBe(new Set(list(60, owner)).size);
+    expect(occurrences(bytes, "state ")).toBe(3);
   });
 
   test("a long string is written again before its references exceed the limit", () => {

@@ -3,6 +3,7 @@ import { capture, decode, EncodeError, Encoder, encode } from "../../../src/code
 import fc from "../../support/fast-check.ts";
 import { scaled } from "../../support/long.ts";
 import { graph } from "../arbitraries.ts";
+import { encodeIn } from "../in-format.ts";
 import { encodeError } from "../refused.ts";
 import { expectSame } from "../same.ts";
 import { Point, Ring } from "../sample-classes.ts";
@@ -32,18 +33,12 @@ describe("identity: false", () => {
       const shared = make();
       const build = (next: () => unknown) => [next(), next(), list(100, next), list(100, i => ({ i, one: next() }))];
       for (const levels of [0, 1, 3, 7, 127, 200]) {
-        for (const format of [1, 2]) {
-          expectSame(
-            copy(
-              nest(
-                build(() => shared),
-                levels,
-              ),
-              { format },
-            ),
-            nest(build(make), levels),
-          );
-        }
+        const value = nest(
+          build(() => shared),
+          levels,
+        );
+        for (const format of [1, 2] as const)
+          expectSame(decode(encodeIn(format, value, TREE)), nest(build(make), levels));
       }
     }
   });
@@ -132,7 +127,7 @@ describe("identity: false", () => {
       };
       const parent = { data, children: [] as object[] };
       parent.children = list(1000, id => ({ id, parent: id === 0 ? { data: null, children: [] } : parent }));
-      expect(encodeError(parent, { ...TREE, format }).message).toContain("contains itself");
+      expect(() => encodeIn(format, parent, TREE)).toThrow("contains itself");
       expect(reads).toBeLessThan(20);
     }
   });

@@ -14,6 +14,7 @@ import { readTree, type TreeNode } from "../../../src/codec/inspect/tree.ts";
 import { formatOf } from "../../../src/codec/wire/header.ts";
 import fc from "../../support/fast-check.ts";
 import { scaled } from "../../support/long.ts";
+import { encodeIn } from "../in-format.ts";
 import { overflowingValues, repetitiveSamples } from "../repetitive-samples.ts";
 
 const whole = { depth: Number.POSITIVE_INFINITY, items: Number.POSITIVE_INFINITY };
@@ -121,7 +122,7 @@ describe("the tree of a message", () => {
   }
 
   test("names each packed property with its type and number of elements", () => {
-    const message = encode(records, { format: 1 });
+    const message = encodeIn(1, records);
     const lines = [...treeLines(readTree(message, { depth: 3, items: 9 }))];
     expect(lines[0]).toBe(`$ array: ${message.length} bytes`.replace(/(\d)(\d{3}) /, "$1,$2 "));
     expect(lines.filter(line => line.includes("packed")).map(line => line.trim().split(":")[0])).toEqual([
@@ -146,7 +147,7 @@ describe("the tree of a message", () => {
       const message = encode(make());
       expect([name, formatOf(message), sumFits(readTree(message, whole).root)]).toEqual([name, 2, true]);
       if (isPacked(message)) continue;
-      expect(listed(message)).toEqual(listed(encode(make(), { format: 1 })));
+      expect(listed(message)).toEqual(listed(encodeIn(1, make())));
       compared++;
     }
     expect(compared).toBeGreaterThan(6);

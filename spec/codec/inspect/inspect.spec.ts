@@ -126,18 +126,13 @@ describe("inspectSerializability", () => {
     expect(printed(cyclic)).toContain("It can be serialized.");
   });
 
-  test("reports and prints the parts that a default store refuses or does not preserve", () => {
+  test("reports and prints the parts that a default store refuses", () => {
     class User {}
-    const masked = Object.defineProperty({}, "toJSON", { value: Math.max.bind(null) });
     let text = "";
     const stream = { write: (written: string) => (text = written) };
-    const { ok, needsCode, losses } = inspectSerializability({ user: new User(), on: [() => 1], masked }, { stream });
-    expect([ok, needsCode.map(part => part.path), losses.map(part => part.path)]).toEqual([
-      true,
-      ["$.user", "$.on[0]"],
-      ["$.masked"],
-    ]);
-    expect(text).toMatch(/not with the default options.*code: true.*\$\.user: .*register\("User".*\$\.masked: /s);
+    const { ok, needsCode } = inspectSerializability({ user: new User(), on: [() => 1] }, { stream });
+    expect([ok, needsCode.map(part => part.path)]).toEqual([true, ["$.user", "$.on[0]"]]);
+    expect(text).toMatch(/not with the default options.*code: true.*\$\.user: .*register\("User"/s);
     expect(inspectSerializability({ later: Promise.resolve() }, { stream }).needsCode).toEqual([]);
   });
 
@@ -146,7 +141,7 @@ describe("inspectSerializability", () => {
     const { log } = console;
     console.log = (...args: unknown[]) => lines.push(...args);
     try {
-      expect(inspectSerializability(1)).toEqual({ ok: true, failures: [], needsCode: [], losses: [] });
+      expect(inspectSerializability(1)).toEqual({ ok: true, failures: [], needsCode: [] });
     } finally {
       console.log = log;
     }

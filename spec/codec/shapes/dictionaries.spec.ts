@@ -1,5 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { decode, encode } from "../../../src/codec/index.ts";
+import { encodeIn } from "../in-format.ts";
 import { encodeError } from "../refused.ts";
 import { expectSame } from "../same.ts";
 
@@ -21,7 +22,7 @@ describe.each([128, 129, 1000])("an object of %d keys", count => {
   ])("with %s survives", (_, change) => {
     const value = change(dictionary());
     expectSame(copy(value), value);
-    expectSame(decode(encode(value, { format: 1 })), value);
+    expectSame(decode(encodeIn(1, value)), value);
   });
 
   test("has its keys written once, however often they recur", () => {

@@ -1,5 +1,4 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { toFormat1 } from "../../../src/codec/convert.ts";
 import {
   DecodeError,
   Decoder,
@@ -13,6 +12,7 @@ import {
 import { formatOf } from "../../../src/codec/wire/header.ts";
 import fc from "../../support/fast-check.ts";
 import { scaled } from "../../support/long.ts";
+import { encodeIn } from "../in-format.ts";
 import { longLists } from "../list-arbitraries.ts";
 import { expectSame } from "../same.ts";
 import { holed } from "../values.ts";
@@ -141,7 +141,7 @@ describe("any long list survives a round trip", () => {
         for (const one of [value, new Set(value), new Map(value.map((key, i) => [key, value.at(-i)]))]) {
           expectSame(decode(encode(one)), one);
         }
-        const old = encode(value, { format: 1 });
+        const old = encodeIn(1, value);
         expect(formatOf(old)).toBe(1);
         expectSame(decode(old), value);
       }),
@@ -184,7 +184,7 @@ describe("any long list survives a round trip", () => {
   test("that contains only itself", () => {
     const values: unknown[] = list(100, () => null);
     values.fill(values);
-    for (const format of [1, 2] as const) expectSame(decode(encode(values, { format })), values);
+    for (const format of [1, 2] as const) expectSame(decode(encodeIn(format, values)), values);
   });
 
   test("of more kinds than can be split off", () => {
@@ -273,7 +273,7 @@ test("a row stays shared if its getter replaces itself, which reorders its keys"
     for (const length of [1, 100]) {
       const rows = list(100, makeRow);
       const others = list(length, id => ({ id, total: 0 })).with(length >> 1, rows[5]!);
-      const [first, second] = decode(encode([rows, others], { format })) as object[][];
+      const [first, second] = decode(encodeIn(format, [rows, others])) as object[][];
       expect(second![length >> 1]).toBe(first![5]!);
     }
   }
@@ -371,12 +371,10 @@ describe("a reducer's arguments are complete", () => {
     }
   });
 
-  test("also in format 1, and after a conversion to it", () => {
+  test("also in format 1", () => {
     const values = list(100, id => ({ id, total: null as Total | null }));
     values[60]!.total = new Total(values[9]!);
-    const converted = toFormat1({ inband: encode(values), buffers: [], references: [] });
-    for (const message of [encode(values, { format: 1 }), converted])
-      expect((decode(message) as typeof values)[60]!.total!.sum).toBe(9);
+    expect((decode(encodeIn(1, values)) as typeof values)[60]!.total!.sum).toBe(9);
   });
 
   test("and the list stays packed if they are shared with anything else", () => {

@@ -3,6 +3,7 @@ import { DecodeError, Decoder, decode, encode } from "../../../src/codec/index.t
 import { codePoint } from "../../support/code-point.ts";
 import fc from "../../support/fast-check.ts";
 import { scaled } from "../../support/long.ts";
+import { encodeIn } from "../in-format.ts";
 import { expectSame } from "../same.ts";
 
 const MIN = 64;
@@ -21,7 +22,7 @@ function list<T>(count: number, make: (i: number) => T): T[] {
 
 /** Checks a round trip in both formats, and whether format 1 packs the value. */
 function roundTrip(value: unknown, packed = true): void {
-  const bytes = encode(value, { format: 1 });
+  const bytes = encodeIn(1, value);
   expect(PACKED.includes(codeOf(bytes))).toBe(packed);
   expectSame(decode(bytes), value);
   expectSame(decode(encode(value)), value);
@@ -195,15 +196,15 @@ describe("arrays of at least 64 elements can be packed, and survive a round trip
   test("arrays below 64 elements, and records with one key or different key orders, are not packed", () => {
     expect(encode(list(MIN - 1, i => i + 0.5))[0]).toBe(0xdc);
     expect(
-      encode(
+      encodeIn(
+        1,
         list(MIN, i => (i === 60 ? { b: 1, a: 1 } : { a: 1, b: 1 })),
-        { format: 1 },
       )[0],
     ).toBe(0xdc);
     expect(
-      encode(
+      encodeIn(
+        1,
         list(MIN, () => ({ a: 1 })),
-        { format: 1 },
       )[0],
     ).toBe(0xdc);
   });
@@ -377,9 +378,9 @@ describe("the decoder of packed data", () => {
   }
 
   test("refuses non-ASCII strings if the sum of their lengths is wrong, or their bytes are not UTF-8", () => {
-    const bytes = encode(
+    const bytes = encodeIn(
+      1,
       list(3000, i => `né😀${i % 10}`),
-      { format: 1 },
     );
     const lengths = bytes.indexOf(5, 20);
     expect(() => decode(bytes.with(lengths + 2000, 4))).toThrow(/their declared lengths/);

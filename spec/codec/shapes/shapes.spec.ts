@@ -4,8 +4,8 @@ import { Decoder } from "../../../src/codec/decoder.ts";
 import { DecodeError, decode, encode } from "../../../src/codec/index.ts";
 import { MAX_KEYS } from "../../../src/codec/jit/code.ts";
 import { objectReaders } from "../../../src/codec/jit/object-reader.ts";
-import { objectWriters } from "../../../src/codec/jit/object-writer.ts";
 import { ShapeProfiles, signatureOf } from "../../../src/codec/jit/shape-profile.ts";
+import { COMPILED_USES } from "../../../src/codec/shapes/shape-cache.ts";
 import fc from "../../support/fast-check.ts";
 import { scaled } from "../../support/long.ts";
 import { expectSame } from "../same.ts";
@@ -20,11 +20,10 @@ function bothWays(value: unknown): void {
 /** Encodes and decodes a value until code is compiled for its shape. */
 function train(value: Record<string, unknown>): void {
   const keys = Object.keys(value);
-  const sign = signatureOf(keys.length, keys[0]!.length, keys[0]!.charCodeAt(0));
   const byteSign = signatureOf(keys.length, 0xa0 + keys[0]!.length, keys[0]!.charCodeAt(0));
   for (let i = 0; i < 200_000; i++) {
     decode(encode(value));
-    if (objectWriters.codeFor(sign) !== null && objectReaders.codeFor(byteSign) !== null) return;
+    if (i > COMPILED_USES * 2 && objectReaders.codeFor(byteSign) !== null) return;
   }
   throw new Error("no code was made");
 }

@@ -1,8 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { decode, encode, register, unregister } from "../../../src/codec/index.ts";
+import { decode, register, unregister } from "../../../src/codec/index.ts";
 import { formatOf, type MessageFormat } from "../../../src/codec/wire/header.ts";
 import { Tensor } from "../../../src/tensor/index.ts";
+import { encodeIn } from "../in-format.ts";
 import { expectSame } from "../same.ts";
 import { holed } from "../values.ts";
 
@@ -48,7 +49,7 @@ describe("docs/internals/format.md", () => {
       const value = evaluate(expression!);
       const bytes = Uint8Array.fromHex(hex!.replaceAll(" ", ""));
       const format = formatOf(bytes) as MessageFormat;
-      expect(encode(value, { code: true, errorStacks: false, format }).toHex()).toBe(bytes.toHex());
+      expect(encodeIn(format, value, { code: true, errorStacks: false }).toHex()).toBe(bytes.toHex());
       if (typeof value === "function") expect(String(decode(bytes, { code: true }))).toBe(String(value));
       else expectSame(decode(bytes), value);
     });

@@ -1,25 +1,29 @@
 import { describe, expect, test } from "bun:test";
+import { InvalidArgumentError } from "../../../src/base/errors.ts";
 import { stringsExceed } from "../../../src/codec/graph/string-bytes.ts";
 import { DecodeError, decode, encode, encodeAsync } from "../../../src/codec/index.ts";
 import { setProperty } from "../../../src/codec/types/property.ts";
 import { be32 } from "../bytes.ts";
 import { decodeError, encodeError } from "../refused.ts";
 
-test("a negative limit is refused, and a non-number limit is coerced to a number", () => {
+test("a limit that is not a non-negative number is refused", () => {
   const bytes = encode([[1]]);
-  for (const name of ["maxDepth", "maxElements", "maxResizable", "maxWorkMs"]) {
-    for (const wrong of [-1, "-1"]) expect(() => decode(bytes, { [name]: wrong })).toThrow(`${name} is `);
-    for (const limit of [9, "9", 10n, Number.NaN]) expect(decode(bytes, { [name]: limit })).toEqual([[1]]);
+  for (const name of ["maxDepth", "maxElements", "maxResizable", "maxWork"]) {
+    for (const wrong of [-1, "-1", "9", "abc", 10n, Number.NaN])
+      expect(() => decode(bytes, { [name]: wrong })).toThrow(`${name} is `);
+    for (const limit of [9, Infinity]) expect(decode(bytes, { [name]: limit })).toEqual([[1]]);
   }
-  expect(() => decode(bytes, { maxDepth: "1" as never })).toThrow(DecodeError);
+  expect(() => decode(bytes, { maxDepth: 1 })).toThrow(DecodeError);
 });
 
-test("an array passed as the options is ignored, and so is a `buffers` that is not an array", async () => {
+test("an array passed as the options is refused, and so is a `buffers` that is not an array", async () => {
   const value = new Uint8Array(100_000).fill(1);
-  for (const options of [[], { buffers: new Set() }, null] as never[]) {
-    expect(decode(encode(value, options), [] as never)).toEqual(value);
-    expect(decode(await encodeAsync(value, options), null as never)).toEqual(value);
+  for (const options of [[], { buffers: new Set() }, { bufferThreshold: "large" }] as never[]) {
+    expect(() => encode(value, options)).toThrow(InvalidArgumentError);
+    await expect(encodeAsync(value, options)).rejects.toThrow(InvalidArgumentError);
   }
+  expect(() => decode(encode(value), [] as never)).toThrow(InvalidArgumentError);
+  expect(decode(await encodeAsync(value, null as never), null as never)).toEqual(value);
 });
 
 describe("strings that exceed the size limit of a message", () => {

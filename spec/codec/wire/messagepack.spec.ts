@@ -3,6 +3,7 @@ import * as msgpack from "@msgpack/msgpack";
 import { decode, encode } from "../../../src/codec/index.ts";
 import fc from "../../support/fast-check.ts";
 import { scaled } from "../../support/long.ts";
+import { encodeIn } from "../in-format.ts";
 import { expectSame } from "../same.ts";
 import { plain } from "../values.ts";
 
@@ -61,7 +62,7 @@ describe("plain data is encoded as plain MessagePack", () => {
     const pages: unknown[] = [];
     for (let i = 0; i < rows.length; i += 50) pages.push({ rows: rows.slice(i, i + 50), more: [] });
     const document = [pages.slice(0, 50), pages.slice(50, 100), pages.slice(100, 150), pages.slice(150)];
-    const bytes = encode(document, { format: 1 });
+    const bytes = encodeIn(1, document);
     expect(bytes).toEqual(msgpack.encode(document));
     expectSame(decode(bytes), document);
     expectSame(decode(encode(document)), document);

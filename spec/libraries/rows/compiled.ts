@@ -58,25 +58,22 @@ const swc =
       },
     }).code;
 
-const NATIVE = ["Field", "Inherited", "Auto"];
-
-/** `refused` lists the classes that 0.5 refused although they were registered. The others must still be accepted. */
-const COMPILERS: [name: string, compile: () => string, refused: string[]][] = [
-  ["tsc ES2015", tsc("ES2015"), []],
-  ["tsc ES2021", tsc("ES2021"), []],
-  ["tsc ES2022", tsc("ES2022"), NATIVE],
-  ["esbuild ES2021", esbuild("es2021"), Object.keys(PRIVATE)],
-  ["esbuild ES2021 minified", esbuild("es2021", true), []],
-  ["esbuild ES2022 minified", esbuild("es2022", true), ["Field", "Inherited"]],
-  ["swc ES5", swc("es5"), []],
-  ["swc ES2021", swc("es2021"), []],
-  ["swc ES2021 minified", swc("es2021", true), []],
-  ["swc ES2022", swc("es2022"), NATIVE],
-];
+const COMPILERS: Record<string, () => string> = {
+  "tsc ES2015": tsc("ES2015"),
+  "tsc ES2021": tsc("ES2021"),
+  "tsc ES2022": tsc("ES2022"),
+  "esbuild ES2021": esbuild("es2021"),
+  "esbuild ES2021 minified": esbuild("es2021", true),
+  "esbuild ES2022 minified": esbuild("es2022", true),
+  "swc ES5": swc("es5"),
+  "swc ES2021": swc("es2021"),
+  "swc ES2021 minified": swc("es2021", true),
+  "swc ES2022": swc("es2022"),
+};
 
 export const COMPILED: Rows = {};
 
-for (const [compiler, compile, refused] of COMPILERS) {
+for (const [compiler, compile] of Object.entries(COMPILERS)) {
   const code = once(compile);
   for (const [name, feature] of Object.entries({ ...PRIVATE, ...PUBLIC })) {
     // A process checks a class only once, so each variant has its own copy of the module.
@@ -100,8 +97,7 @@ for (const [compiler, compile, refused] of COMPILERS) {
         ),
       );
       if (variant === "registered") row.setup = registered(type);
-      if (name in PRIVATE) row[variant === "exported" || refused.includes(name) ? "refused" : "warned"] = remedy;
-      if (name === "Memoized" && variant === "exported") row.warnings = { "": "its methods look it up in a WeakMap" };
+      if (name in PRIVATE) row.refused = remedy;
       COMPILED[`${compiler} class with ${feature}, ${variant}`] = row;
     }
   }

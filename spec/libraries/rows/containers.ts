@@ -18,11 +18,8 @@ function changeCache(cache: Untyped): unknown {
   return found;
 }
 
-const UNDEF_VALS = "its methods compare with the object undefVals";
-
 export const CONTAINERS: Rows = {
   "sorted-btree": required("sorted-btree", {
-    warnings: { "._root": UNDEF_VALS, "._root.children[0].children[0]": UNDEF_VALS },
     create: ({ default: BTree }) => new BTree(entries(300), undefined, 8),
     use: tree => [
       tree.size,
@@ -40,9 +37,7 @@ export const CONTAINERS: Rows = {
     },
   }),
   "sorted-btree without entries": required("sorted-btree", {
-    warnings: { "._root": UNDEF_VALS },
-    isCopyBroken: true,
-    needsNewProcesses: true,
+    refusedAt: "._root",
     create({ default: BTree }) {
       // Empty trees share one leaf, whose array of values grows when any tree gets an entry.
       new BTree().set(1, "first");
@@ -134,7 +129,7 @@ export const CONTAINERS: Rows = {
     change: list => [list.unshiftNode(list.tail), list.removeNode(list.head.next).value, list.push(-1)],
   }),
   "graphology graph": imported("graphology", {
-    refusedAt: ".NodeDataClass",
+    refusedAt: "",
     create({ default: Graph }) {
       const graph = new Graph({ type: "undirected" });
       for (const [from, to, km] of ROADS) graph.mergeEdgeWithKey(`${from}-${to}`, from, to, { km });

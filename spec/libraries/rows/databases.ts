@@ -174,14 +174,11 @@ export const MONGOOSE: Rows = {
   },
   "Mongoose toObject() with an ObjectId": {
     create: () => Post().hydrate(STORED).toObject(),
-    refused: { advice: ["toJSON"], convert: data => ({ ...data, _id: data._id.toJSON() }) },
-    path: "._id",
-    use: data => edit(Post().hydrate(data)),
+    use: data => [data._id.toHexString(), edit(Post().hydrate(data))],
   },
   "Mongoose toObject() with its ObjectId registered": {
     create: () => Post().hydrate(STORED).toObject(),
     setup: registered(() => load("mongoose").Types.ObjectId),
-    warnings: { "._id": "its class has #private members or keeps state in a WeakMap" },
     use: data => [data._id.toHexString(), edit(Post().hydrate(data))],
   },
   "Mongoose document with all its classes registered": {
@@ -191,7 +188,7 @@ export const MONGOOSE: Rows = {
       () => new (Page())().$__.constructor,
       () => new (Page())().$__.activePaths.constructor,
     ),
-    warned: TO_OBJECT_OR_JSON,
+    refused: TO_OBJECT_OR_JSON,
     use: data => edit(Page().hydrate(data)),
   },
   "Mongoose document with a serializer": {

@@ -1,10 +1,11 @@
 /** Shapes, meshes and triangulations. */
-import { imported, type Rows, type Untyped } from "../row.ts";
+import { fileURLToPath } from "node:url";
+import { imported, load, type Rows, registered, type Untyped } from "../row.ts";
 import { points, round } from "./samples.ts";
 
 const rounded = (vector: Untyped) => vector.toArray().map(round);
 
-const DISPOSABLE = "its class has a method dispose()";
+const DISPOSABLE = ["SphereGeometry", "Uint16BufferAttribute", "Float32BufferAttribute"];
 
 export const GEOMETRY: Rows = {
   "three Matrix4, Vector3 and Box3": imported("three", {
@@ -26,7 +27,10 @@ export const GEOMETRY: Rows = {
     change: rotation => rounded(rotation.invert()),
   }),
   "three BufferGeometry": imported("three", {
-    warnings: { "": DISPOSABLE, ".index": DISPOSABLE, ".attributes.position": DISPOSABLE },
+    refused: {
+      advice: ["toJSON"],
+      setup: registered(...DISPOSABLE.map(name => () => load(fileURLToPath(import.meta.resolve("three")))[name])),
+    },
     create: ({ SphereGeometry }) => new SphereGeometry(2, 64, 32),
     use(geometry, { Box3, BufferGeometry, Vector3 }) {
       const position = geometry.getAttribute("position");
@@ -43,7 +47,7 @@ export const GEOMETRY: Rows = {
     },
   }),
   "three scene": imported("three", {
-    refusedAt: ".children[0].children[0].rotation._onChangeCallback",
+    refusedAt: "",
     create({ BoxGeometry, Group, Mesh, MeshBasicMaterial, Scene }) {
       const mesh = Object.assign(new Mesh(new BoxGeometry(), new MeshBasicMaterial({ color: "red" })), { name: "box" });
       mesh.position.x = 3;

@@ -108,8 +108,7 @@ export const NUMBERS: Rows = {
     ],
   }),
   "TensorFlow.js tensor": imported(["@tensorflow/tfjs-core", "@tensorflow/tfjs-backend-cpu"], {
-    warnings: { "": "its class has a method dispose()" },
-    isCopyBroken: true,
+    refusedAt: "",
     create: tf => tf.tensor2d(square()),
     use: (tensor, tf) => [tensor.shape, [...tensor.dataSync()], tf.tidy(() => tf.matMul(tensor, tensor).arraySync())],
   }),

@@ -75,7 +75,7 @@ export const STATE: Rows = {
   "MobX class with a computed value, registered": {
     create: () => new Counter(),
     setup: registered(() => Counter),
-    warned: bySerializer(
+    refused: bySerializer(
       serializer(
         () => Counter,
         counter => counter.count,
@@ -110,7 +110,6 @@ export const STATE: Rows = {
   "Immutable.js Stack": {
     load: immutable,
     create: () => immutable().Stack([1, 2]),
-    warnings: { "": "its methods compare with the object NOT_SET" },
     use: stack => [stack.push(0).toJS(), stack.equals(immutable().Stack([1, 2]))],
   },
   "Immutable.js Record": { create: () => immutable().Record(cart())(), refused: TO_JS, use: useCart },

@@ -136,7 +136,6 @@ export const SYNTAX: Rows = {
     use: pattern => ["src/a.ts", "src/a/b/c.js", "src/a.md", "lib/a.ts"].map(path => pattern.match(path)),
   }),
   "ipaddr.js addresses": required("ipaddr.js", {
-    warnings: { "[1]": "its non-enumerable toString is left out" },
     create: ipaddr => [ipaddr.parse("192.168.1.7"), ipaddr.parseCIDR("2001:db8::/32")],
     use: ([address, subnet], ipaddr) => [
       address.range(),

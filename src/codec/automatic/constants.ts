@@ -14,8 +14,6 @@ export interface Constant {
   readonly name?: Name;
   /** Whether its class has other constants too. */
   readonly isEnumMember?: boolean;
-  /** Set if it is only a copy of this constant, which it stands for until it is changed. */
-  readonly original?: object;
 }
 
 /** By prototype. Null for a class that has none. */
@@ -62,13 +60,8 @@ export function isSameKind(other: unknown, value: object): other is object {
 }
 
 /** Records a constant that a module exports. */
-export const addConstant = (value: object, name: Name): void => add(value, { name });
-
-/** Records the copy that an update gets, so that it is still stored as the constant if the update leaves it alone. */
-export const addCopy = (copy: object, original: object): void => add(copy, { original });
-
-function add(value: object, constant: Constant): void {
+export function addConstant(value: object, name: Name): void {
   if (constantOf(value) !== undefined) return;
   const prototype = Object.getPrototypeOf(value) as object;
-  constants.set(prototype, (constants.get(prototype) ?? new WeakMap()).set(value, constant));
+  constants.set(prototype, (constants.get(prototype) ?? new WeakMap()).set(value, { name }));
 }

@@ -2,7 +2,6 @@
 
 import { realpathSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { warnOnce } from "../../base/arguments.ts";
 import { attempt } from "../../base/attempt.ts";
 import { mainFile, resolveFrom } from "../../runtime/process/process.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
@@ -33,15 +32,31 @@ const MAX_EXHAUSTED = 10_000;
 export function findOrImport(name: Name, options: ReaderOptions): Found | undefined {
   const loaded = lookUp(name, options.resolve !== undefined || options.unknown === "keep");
   const found = isFinal(loaded) ? loaded : importOnce(name, loaded, options);
-  if (found !== undefined) checkCopy(name, found);
-  return found;
+  return usable(name, found);
 }
 
 /** Finds the name of a hint, for which nothing is imported. */
 export function findLoaded(name: Name): Found | undefined {
-  const found = lookUp(name, true);
-  if (found !== undefined) checkCopy(name, found);
+  return usable(name, lookUp(name, true));
+}
+
+function usable(name: Name, found: Found | undefined): Found | undefined {
+  if (found === undefined || incompatibleVersionOf(found) !== undefined) return undefined;
+  checkCopy(name, found);
   return found;
+}
+
+/** The application's own packages change with each deploy, whatever their versions say. */
+function incompatibleVersionOf(found: Found | undefined): string | undefined {
+  return found?.module?.isInstalled ? found.otherVersion : undefined;
+}
+
+/** Explains that only an incompatible version of a name's package is loaded, if that is so. */
+export function versionReason(name: Name): string | undefined {
+  const loaded = incompatibleVersionOf(attempt(() => lookUp(name, true)));
+  if (loaded === undefined) return undefined;
+  const { specifier, version } = parseModule(name.module!);
+  return `was stored with ${splitSpecifier(specifier)[0]} ${version}, but this process has ${loaded}, which may expect other properties; use the same version, or store the value again`;
 }
 
 function isFinal(found: Found | undefined): boolean {
@@ -59,11 +74,6 @@ function importOnce(name: Name, loaded: Found | undefined, options: ReaderOption
     if (tried.size >= MAX_EXHAUSTED) tried.clear();
     if (!isFinal(found)) tried.add(key);
     if (found?.needsOtherBuild) warnOfOtherBuild(name, found);
-  }
-  if (found?.otherVersion !== undefined) {
-    const { specifier, version } = parseModule(name.module!);
-    const text = `A value was stored with ${splitSpecifier(specifier)[0]} ${version}, and is read with ${found.otherVersion}, whose classes may expect other properties. Store it again, or use the same version.`;
-    warnOnce(text, undefined, "PLASMID_OTHER_VERSION");
   }
   return found;
 }

@@ -2,7 +2,7 @@
 
 import { sep } from "node:path";
 import { isModuleNamespaceObject } from "node:util/types";
-import { warnOnce } from "../../base/arguments.ts";
+import { warnOnce } from "../../base/warnings.ts";
 import { currentExports } from "../../runtime/modules/loaded-modules.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { Name } from "../classes/callable.ts";
@@ -120,7 +120,7 @@ function chooseBuild(name: Name, first: Found, second: Found, isWritten: boolean
 export function warnOfOtherBuild(name: Name, found: Found): void {
   const [read, other] = isEs(found) ? ["ES", "CommonJS"] : ["CommonJS", "ES"];
   const text = `${shortName(name)} is read from the ${read} build of ${found.module!.package.name}, but the application uses its ${other} build, for whose class instanceof is false. Load the package in only one way, and before reading, or register() the class that you use.`;
-  warnOnce(text, undefined, "PLASMID_SECOND_COPY");
+  warnOnce("PLASMID_SECOND_COPY", text);
 }
 
 export function sameNameReason(file: string, other: string): string {

@@ -2,9 +2,9 @@
 
 import { readFileSync, realpathSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
-import { warnOnce } from "../../base/arguments.ts";
 import { attempt } from "../../base/attempt.ts";
 import { PACKAGE_ROOT } from "../../base/package-root.ts";
+import { warnOnce } from "../../base/warnings.ts";
 import { hasOwnMeta } from "../../runtime/bundle.ts";
 import {
   fileOf,
@@ -109,7 +109,7 @@ export function warnIfUnlisted(): void {
   const failure = listingFailure();
   if (failure === undefined) return;
   const text = `Classes and functions of ES modules have no automatic names in this process, so their values are refused, and their errors are plain. ${failure}. register() them in every process.`;
-  warnOnce(text, undefined, "PLASMID_NO_AUTOMATIC_NAMES");
+  warnOnce("PLASMID_NO_AUTOMATIC_NAMES", text);
 }
 
 const byPackage = new Map<string, LoadedModule[]>();

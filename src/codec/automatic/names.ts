@@ -1,4 +1,4 @@
-import { warnOnce } from "../../base/arguments.ts";
+import { warnOnce } from "../../base/warnings.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isClassLike, isObject } from "../classes/intrinsics.ts";
 import { adoptClass } from "../classes/names.ts";
@@ -38,7 +38,7 @@ export function writtenNameOf(value: object, isForTasks = false): AutomaticName 
 function warnUnstable(name: AutomaticName): void {
   const { specifier } = parseModule(name.module);
   const text = `${shortName(name)} is stored under the name of its module, ${specifier}, which may not last: ${name.instability}. After the next build or deploy, readers may not find it. If stored values must outlive that, register() it under a name of your own in every process.`;
-  warnOnce(text, undefined, "PLASMID_UNSTABLE_NAME");
+  warnOnce("PLASMID_UNSTABLE_NAME", text);
 }
 
 function findName(value: object): AutomaticName | undefined {

@@ -36,5 +36,7 @@ export function unresolvedReason(name: Name, options: ReaderOptions | undefined)
   if (specifier === GLOBAL) return `this runtime has no built-in class ${name.name}; use one that has, ${OTHERWISE}`;
   if (version === MAIN_SCRIPT)
     return `${what} is in the writer's main script, which this process has not loaded; move it to a module that both import, ${OTHERWISE}`;
+  const otherVersion = search().versionReason(name);
+  if (otherVersion !== undefined) return `${what} ${otherVersion}, ${OTHERWISE}`;
   return `${what} is not loaded; ${search().importAdvice(specifier)}, ${OTHERWISE}`;
 }

@@ -1,6 +1,6 @@
 /** The part of automatic names that searches modules. `load.ts` loads it on first use. */
 export { constantsWith, functionsWith, updateIndex } from "./exports.ts";
-export { findLoaded, findOrImport, importAdvice } from "./importing.ts";
+export { findLoaded, findOrImport, importAdvice, versionReason } from "./importing.ts";
 export { isBuilder } from "./members.ts";
 export { nameFor, namelessReason } from "./naming.ts";
-export { sentinelOf } from "./sentinels.ts";
+export { sentinelsOf } from "./sentinels.ts";

@@ -2,8 +2,8 @@
 // is then imported for a task's result is a second copy, with classes that are not the caller's.
 
 import { realpathSync } from "node:fs";
-import { warnOnce } from "../../base/arguments.ts";
 import { attempt } from "../../base/attempt.ts";
+import { warnOnce } from "../../base/warnings.ts";
 import { listingFailure } from "../../runtime/modules/loaded-modules.ts";
 import type { Name } from "../classes/callable.ts";
 import { isClassLike, isObject } from "../classes/intrinsics.ts";
@@ -45,5 +45,5 @@ export function checkCopy(name: Name, { module, value }: Found): void {
   warned.add(value);
   if (typeof value === "function" && !isClassLike(value)) return;
   const text = `${shortName(name)} was imported from ${module!.file} to read a value. A bundler or a test runner has compiled this application, so that is a second copy of the class, and instanceof is false for the application's own. register() the class in its module, or keep that out of the bundle.`;
-  warnOnce(text, undefined, "PLASMID_SECOND_COPY");
+  warnOnce("PLASMID_SECOND_COPY", text);
 }

@@ -1,3 +1,5 @@
+import { checkChoice, checkFunction, showValue } from "../../base/arguments.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import type { Callable, Name } from "./callable.ts";
 import { engineClassNamed } from "./engine-classes.ts";
 import { isOwnName, requireModule } from "./module-name.ts";
@@ -34,10 +36,7 @@ export interface ReaderOptions extends ResolveOptions {
   importer?: Importer | undefined;
   /** Rejects automatic names with this advice, even with `unknown`, and drops the hints that have one. */
   refusal?: string | undefined;
-  /**
-   * Refuses an instance whose class has gained private members, and makes a collection look up the classes of its shapes
-   * when it is decoded, instead of when an entry is read.
-   */
+  /** Makes a collection look up the classes of its shapes when it is decoded, instead of when an entry is read. */
   checksClasses?: boolean;
   /** Replaces each object that decodes its parts later. */
   rebuild?: ((value: object) => object) | undefined;
@@ -81,4 +80,12 @@ function loadOwn(name: string, module: string, options: ResolveOptions | undefin
   // In a bundled application the module comes from another copy of this package, which has its own registry.
   registerModule(module, { [name]: namespace[name]! });
   return namespace[name];
+}
+
+/** @throws InvalidArgumentError if an option that finds classes is invalid, whether or not a message needs it */
+export function checkResolveOptions({ resolve, imports, unknown }: ResolveOptions): void {
+  if (resolve !== undefined) checkFunction(resolve, "resolve");
+  if (imports !== undefined && !(Array.isArray(imports) && imports.every(specifier => typeof specifier === "string")))
+    throw new InvalidArgumentError(`imports is ${showValue(imports)}`, {}, "pass an array of specifiers");
+  if (unknown !== undefined) checkChoice(unknown, "unknown", ["keep", "refuse"]);
 }

@@ -15,23 +15,25 @@ type Part = Function | readonly [text: string, traits: number] | null;
 export type Accessor = readonly [key: string | symbol, get: Part, set: Part];
 
 /**
- * Returns the own accessors of an object that can be sent, and the keys of the others. An object without methods must
- * stay readable without the `code` option, so its accessors are sent as strings, and can't capture variables.
+ * Returns the own accessors of an object that can be sent. The others are stored as their values, which become `stale`
+ * if the object has methods. An object without methods must stay readable without the `code` option, so its accessors
+ * are sent as strings, and can't capture variables.
  */
-export function accessorsOf(object: object): { sent: Accessor[]; lost: (string | symbol)[] } {
+export function accessorsOf(object: object, maySend: boolean): { sent: Accessor[]; stale: (string | symbol)[] } {
   const properties = Reflect.ownKeys(object).map(key => ({ ...Object.getOwnPropertyDescriptor(object, key), key }));
-  const hasCode = [constructorOf(object), ...properties.map(({ value }) => value)].some(
-    member => typeof member === "function" && !isNative(member) && nameOf(member as Callable) === undefined,
+  const methods = [constructorOf(object), ...properties.map(({ value }) => value)].filter(
+    member => typeof member === "function" && !isNative(member),
   );
+  const hasCode = methods.some(method => nameOf(method as Callable) === undefined);
   const sent: Accessor[] = [];
-  const lost: (string | symbol)[] = [];
+  const stale: (string | symbol)[] = [];
   for (const { key, get, set } of properties) {
     if ([get, set].every(fn => fn === undefined || isNative(fn))) continue;
     const [getter, setter] = [get, set].map(fn => (fn === undefined ? null : partOf(fn, hasCode)));
-    if (getter === undefined || setter === undefined) lost.push(key);
-    else sent.push([key, getter, setter]);
+    if (maySend && getter !== undefined && setter !== undefined) sent.push([key, getter, setter]);
+    else if (methods.length > 0) stale.push(key);
   }
-  return { sent, lost };
+  return { sent, stale };
 }
 
 /** Records share their accessors' text, so that a message has it once, and a decoder evaluates it once. */
@@ -48,7 +50,9 @@ function partOf(fn: Function, hasCode: boolean): Part | undefined {
   const captures = globals.length < source.free.length || source.usesThis || source.text.includes("typeof");
   // A name such as `self` or `performance` may be a variable that hides the global, and then only the value is right.
   if (
-    !globals.every(name => /^(?:[A-Z]|(?:undefined|console|parseInt|parseFloat|isNaN|\$plasmidExported)$)/.test(name))
+    !globals.every(name =>
+      /^(?:[A-Z]|(?:undefined|globalThis|console|parseInt|parseFloat|isNaN|\$plasmidExported)$)/.test(name),
+    )
   )
     return undefined;
   if (unsupportedCode(fn) !== null) return undefined;

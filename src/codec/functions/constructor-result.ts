@@ -8,7 +8,8 @@ export function mayReturnProxy(type: Function): boolean {
   const parsed = attempt(() => parse(text, "module")) ?? attempt(() => parse(text, "script"));
   const node = parsed && onlyExpression(parsed.program);
   // Functions also return instances when they are called without `new`, or were compiled from a derived class.
-  if (node?.type === "FunctionExpression") return /\bProxy\b/.test(text) && returnsOther(node.body);
+  if (node?.type === "FunctionExpression")
+    return /\bProxy\b|\breturn [\w$.]+\(this\)/.test(text) && returnsOther(node.body);
   if (node?.type !== "ClassExpression") return false;
   return node.body.body.some(
     member => member.type === "MethodDefinition" && member.kind === "constructor" && returnsOther(member.value.body),

@@ -1,5 +1,5 @@
-import { warnOnce } from "../../base/arguments.ts";
 import { attempt } from "../../base/attempt.ts";
+import { warnOnce } from "../../base/warnings.ts";
 import { loadedValue } from "../automatic/resolve.ts";
 import { isClassLike, isObject } from "../classes/intrinsics.ts";
 import type { DecodeContext } from "../context.ts";
@@ -108,25 +108,15 @@ function loadedClass(id: string, decoder: DecodeContext): Function | undefined {
 /** Makes the decoder start again with a copy, unless this process's own class has the state that the message has. */
 function checkState(own: Function, fields: readonly unknown[], decoder: DecodeContext): void {
   const sent = { members: fields.slice(HEAD), parent: fields[HEAD - 1], environment: fields[3] as Environment | null };
-  const warn = (text: string) => warnOnce(text, undefined, "PLASMID_LOSSY_VALUE");
+  if (new StateComparison(false).isSame(sent, own, decoder)) return;
+  // Counters differ in every process, which is no reason to make the class's methods throw.
+  if (needsOneCopy(own) && new StateComparison(true).isSame(sent, own, decoder)) return;
   const { name } = own;
-  const comparison = new StateComparison(false);
-  if (comparison.isSame(sent, own, decoder)) {
-    if (comparison.unseen.size === 0) return;
-    warn(
-      `The reader uses its own class ${name}, and ignores the sender's values of ${[...comparison.unseen].join(", ")}, because only the sender captures them. Capture them on both sides, as by preloading plasmid-store/capture, or register() the class.`,
-    );
-  } else if (needsOneCopy(own) && new StateComparison(true).isSame(sent, own, decoder)) {
-    // Counters differ in every process, which is no reason to make the class's methods throw.
-    warn(
-      `The static counters of the class ${name} differ from the sender's. The reader uses its own class and counters, because a copy could not read the #private members of its instances. To end this warning, register() it on both sides.`,
-    );
-  } else {
-    warn(
-      `The static fields or captured variables of the class ${name} differ from the sender's or can't be compared, as with hidden state or a function that Bun has rewritten. The reader gets a copy of the class with the sender's. instanceof accepts its instances, but their constructor is not ${name}, and #private members are not shared with a copy, so a method that reads those of the other's instances throws. To use the reader's class, register() it on both sides.`,
-    );
-    decoder.restartWithCopyOf(own);
-  }
+  warnOnce(
+    "PLASMID_CLASS_COPY",
+    `The static fields or captured variables of the class ${name} differ from the sender's or can't be compared, as with hidden state, a variable that only the sender captures, or a function that Bun has rewritten. The reader gets a copy of the class with the sender's. instanceof accepts its instances, but their constructor is not ${name}, and #private members are not shared with a copy, so a method that reads those of the other's instances throws. To use the reader's class, register() it on both sides.`,
+  );
+  decoder.restartWithCopyOf(own);
 }
 
 export function traitsOf(fn: Function): number {

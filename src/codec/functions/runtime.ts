@@ -15,7 +15,7 @@ export const outers: WeakMap<Captures, Captures> = keptWhenHot("outers", () => n
 /** The thunks that were passed to `scope`. Several functions can share the variables of such a thunk. */
 export const scopes: WeakSet<Captures> = keptWhenHot("scopes", () => new WeakSet());
 
-/** Records a function's captures and returns the function. The preload of releases up to 0.6 passed `shared`. */
+/** Records a function's captures and returns the function. `shared` is the thunk of an enclosing scope. */
 export function mark<F extends Function>(fn: F, captures: Captures, shared?: Captures): F {
   capturesOf.set(fn, captures);
   if (shared !== undefined) outers.set(captures, shared);

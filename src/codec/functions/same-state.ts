@@ -3,7 +3,6 @@
 import { isModuleNamespaceObject } from "node:util/types";
 import { attempt } from "../../base/attempt.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
-import { normalizedSource } from "../../runtime/values/normalized-source.ts";
 import { escaped, IDENTIFIER } from "../automatic/members.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isClassLike, isObject } from "../classes/intrinsics.ts";
@@ -24,15 +23,10 @@ interface Sent {
   readonly environment: Environment | null;
 }
 
-/** Whitespace, semicolons, and the quotes around a string or the parentheses around a single parameter. */
-const FORMATTING = /"([^"\n]*)"|'([^'\n]*)'|\(([\w$]+)\s*\)(?=\s*=>)|[\s;]/g;
-
 type Lists = [sent: unknown[], own: unknown[]];
 
 /** One comparison of a class in a message with this process's own. */
 export class StateComparison {
-  /** The variables that only the sender captures, whose values here are unknown. */
-  readonly unseen: Set<string> = new Set();
   readonly #skipsCounters: boolean;
 
   constructor(skipsCounters: boolean) {
@@ -42,17 +36,18 @@ export class StateComparison {
   isSame(sent: Sent, own: Function, decoder: DecodeContext): boolean {
     const listFunctions = (copy: Callable, own: Callable) =>
       isSameFunction(copy, own) ? this.#statesOf(partsOf(copy), own) : null;
-    return attempt(() => decoder.isSame(...this.#statesOf(sent, own), listFunctions)) === true;
+    const states = attempt(() => this.#statesOf(sent, own));
+    return !!states && attempt(() => decoder.isSame(...states, listFunctions)) === true;
   }
 
-  /** Returns the static fields, parent and captured variables of each. */
-  #statesOf(sent: Sent, own: Function): Lists {
+  /** Returns the static fields, parent and captured variables of each, or null if they can't be compared. */
+  #statesOf(sent: Sent, own: Function): Lists | null {
     const environment = captured(own);
     const { free, text } = sourceOf(own);
     const read = (from: Environment | null, name: string) => plainValue(followLinks(from!.find(name)!.read())[name]);
     const names = free.filter(name => sent.environment?.find(name));
-    for (const name of names)
-      if (!environment?.find(name) && !isStateless(read(sent.environment, name))) this.unseen.add(name);
+    // A variable that only the sender captures may have any value here.
+    if (names.some(name => !environment?.find(name) && !isStateless(read(sent.environment, name)))) return null;
     const isCounted = (key: unknown) => !(this.#skipsCounters && isCounter(key, text));
     const listOf = (parts: Sent) => [
       parts.parent,
@@ -81,13 +76,11 @@ function partsOf(fn: Function): Sent {
   return { members: membersOf(fn), parent: parentOf(fn), environment: captured(fn) };
 }
 
-/** The reader's methods replace the sender's, so a class counts by its name. Runtimes format the same source differently. */
+/** The reader's methods replace the sender's, so a class counts by its name. */
 function isSameFunction(copy: Callable, own: Callable): boolean {
   if (isNative(copy) || isNative(own)) return false;
   if (isClassLike(copy) || isClassLike(own)) return isClassLike(copy) === isClassLike(own) && copy.name === own.name;
-  const isSameAfter = (normalize: (text: string) => string) =>
-    normalize(textOf(copy)).replace(FORMATTING, "$1$2$3") === normalize(textOf(own)).replace(FORMATTING, "$1$2$3");
-  return isSameAfter(text => text) || isSameAfter(normalizedSource);
+  return textOf(copy) === textOf(own);
 }
 
 function textOf(fn: Function): string {

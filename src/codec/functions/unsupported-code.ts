@@ -1,5 +1,5 @@
 import { isBuiltin } from "node:module";
-import { warnOnce } from "../../base/arguments.ts";
+import { ADVICE } from "../../base/advice.ts";
 import { attempt } from "../../base/attempt.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
 import type { Callable } from "../classes/callable.ts";
@@ -63,10 +63,13 @@ function captureReason(fn: Function, source: Source): string | null {
     return `its captured variables can't be read yet: ${why}; encode it later`;
   }
   if (missing.length > 0) return missingReason(fn, missing);
-  for (const name of source.free)
-    if (name in globalThis && mayBeImport(name, source) && !environment?.find(name)) warnOfGlobal(fn, name);
-  return null;
+  const ambiguous = source.free.find(
+    name => name in globalThis && mayBeImport(name, source) && !environment?.find(name),
+  );
+  return ambiguous === undefined ? null : ambiguousReason(ambiguous);
 }
+
+const STRINGS_AND_COMMENTS = /"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|(?<![:\\])\/\/.*|\/\*[\s\S]*?\*\//g;
 
 /** Whether a global, such as `crypto`, has the name of a built-in module, and may lack what the source needs. */
 function mayBeImport(name: string, { text }: Source): boolean {
@@ -74,15 +77,14 @@ function mayBeImport(name: string, { text }: Source): boolean {
   const global = Object(Reflect.get(globalThis, name));
   // bun-ignore TS100064: a module that `bun compile` has left out is not the global either.
   if (global === attempt(() => process.getBuiltinModule(name))) return false;
-  const uses = text.matchAll(new RegExp(`(?<![\\w$"']|node:|[^.]\\.)${name}(?![\\w$])(?:\\s*\\??\\.([\\w$]+))?`, "g"));
+  const isKey = `(?<=[{,]\\s*)${name}\\s*:`;
+  const use = new RegExp(`(?<![\\w$]|node:|[^.]\\.)(?!${isKey})${name}(?![\\w$])(?:\\s*\\??\\.([\\w$]+))?`, "g");
+  const uses = text.replace(STRINGS_AND_COMMENTS, "").matchAll(use);
   return uses.some(([, member]) => member === undefined || !(member in global));
 }
 
-function warnOfGlobal(fn: Function, name: string): void {
-  const text = () =>
-    `${fn.name === "" ? "A function" : `The function ${fn.name}`} is sent without capturing ${name}, so its reader gets the global ${name}, not the module node:${name}. ` +
-    `If you import the module, write capture(fn, () => ({ ${name} })), or preload plasmid-store/capture. If you mean the global, write globalThis.${name}.`;
-  warnOnce(`the global ${name}`, text, "PLASMID_AMBIGUOUS_GLOBAL");
+function ambiguousReason(name: string): string {
+  return `${name} is not captured, so a reader would get the global ${name}, not the module node:${name}; if you import the module, write capture(fn, () => ({ ${name} })), or preload plasmid-store/capture; if you mean the global, write globalThis.${name}`;
 }
 
 const REQUIRE = "require belongs to its module; write await import(…), or import the module at the top of the file";
@@ -113,7 +115,5 @@ function missingReason(fn: Function, missing: readonly string[]): string {
 /** Rejects source text unless the caller enabled the `code` option. */
 export function refuseCode(decoder: DecodeContext): void {
   if (decoder.code) return;
-  decoder.fail(
-    "the message holds code, which is not evaluated unless you allow it: decode(bytes, { code: true }), Store.open(name, { code: true }), if you trust its sender",
-  );
+  decoder.fail(`the message holds code, which is not evaluated ${ADVICE.ERR_PLASMID_DECODE.api}`);
 }

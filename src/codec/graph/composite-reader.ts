@@ -1,9 +1,7 @@
-import { warnOnce } from "../../base/arguments.ts";
 import type { Name } from "../classes/callable.ts";
 import type { ReaderOptions } from "../classes/resolver.ts";
 import type { DecodeContext, FunctionLister } from "../context.ts";
 import type { Composite } from "../extension.ts";
-import { discardCopies, discardStatics } from "../registry/own-constants.ts";
 import { gainedMembersReason } from "../registry/private-state.ts";
 import { matchContents } from "../registry/same-contents.ts";
 import { everySecond } from "../shapes/keys.ts";
@@ -31,8 +29,6 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
   abstract readonly options: ReaderOptions | undefined;
   /** @internal Null in format 1. */
   shapes: ReadShapes | null = null;
-  /** @internal */
-  isForEntries = false;
   /** @internal */
   copiedClasses: readonly object[] = NO_CLASSES;
   /** Spares consecutive instances of one class a lookup. */
@@ -142,24 +138,19 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
   }
 
   /** @internal */
+  isSame(decoded: object, existing: object, listFunctions: FunctionLister): boolean {
+    return matchContents(decoded, existing, listFunctions) !== null;
+  }
+
+  /** @internal */
   checkRestoredClass(type: unknown): void {
     const reason = gainedMembersReason(type, this.code);
-    if (reason === null) return;
-    if (this.options?.checksClasses) this.fail(reason);
-    warnOnce(reason, undefined, "PLASMID_LOSSY_VALUE");
+    if (reason !== null) this.fail(reason);
   }
 
   /** @internal */
   restartWithCopyOf(type: object): never {
-    discardStatics(type);
     throw new Restart(type);
-  }
-
-  /** @internal */
-  isSame(decoded: object, existing: object, listFunctions: FunctionLister): boolean {
-    const parts = matchContents(decoded, existing, listFunctions);
-    if (parts !== null) discardCopies(parts);
-    return parts !== null;
   }
 
   /** Whether `fields` refer to an earlier object, which may be an ancestor that is still being decoded. */

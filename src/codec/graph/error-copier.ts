@@ -2,18 +2,22 @@ import { isMap, isSet } from "node:util/types";
 import { attempt } from "../../base/attempt.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { inspect } from "../../runtime/values/values.ts";
+import { nameOf } from "../classes/names.ts";
 import { customOf } from "../classes/serializers.ts";
-import { nativeAncestor } from "../classes/unsupported-reasons.ts";
+import { constructorOf, nativeAncestor } from "../classes/unsupported-reasons.ts";
+import { basePrototypeOf } from "../registry/by-prototype.ts";
 import {
   CLASS_HINT,
+  CONCEALED_HINT,
   CONSTANT_HINT,
-  classHintOf,
   constantHintOf,
+  hintedClassOf,
   isHintKey,
-  lostMethodReason,
 } from "../registry/hints.ts";
+import { copyReason } from "../registry/instance-checks.ts";
 import { emptyErrorLike, inheritedKeys, isOrigin } from "../types/error.ts";
-import { warnOfLoss } from "./losses.ts";
+import { OriginalJson, toJsonOf } from "./original-json.ts";
+import { describe } from "./unsupported-value.ts";
 import { isReference } from "./walk.ts";
 
 /** Maximum number of objects copied per thrown value. Further objects are kept if encodable, otherwise omitted. */
@@ -25,7 +29,7 @@ const THROWN_KEYS: ReadonlySet<PropertyKey> = new Set(["cause", "error", "suppre
 const OMITTED = Symbol("omitted");
 
 interface TrialEncoder {
-  warns: boolean;
+  isTrial: boolean;
   encode(value: unknown): unknown;
 }
 
@@ -33,8 +37,6 @@ interface CopyOptions {
   /** Whether an unregistered id, date or decimal becomes the string of its `toJSON`, instead of its fields. */
   readonly usesJson: boolean;
   readonly hintsClasses: boolean;
-  /** Whether to warn about an error whose hint names a class with other methods. */
-  readonly warns: boolean;
   /** Whether to omit the hints of classes that this process lacks. */
   readonly dropsHints?: boolean;
 }
@@ -50,7 +52,7 @@ export class ErrorCopier {
   constructor(encoder: TrialEncoder, options: CopyOptions) {
     this.#options = options;
     this.#encoder = encoder;
-    encoder.warns = false;
+    encoder.isTrial = true;
   }
 
   run(thrown: unknown): unknown {
@@ -63,7 +65,10 @@ export class ErrorCopier {
   #copyOrDescribe(value: unknown): unknown {
     const copy = this.#copy(value);
     if (copy !== OMITTED) return copy;
-    return attempt(() => inspect(value, { depth: 2 })) ?? "a value that cannot be read";
+    return (
+      attempt(() => (toJsonOf(value) === undefined ? inspect(value, { depth: 2 }) : describe(value))) ??
+      "a value that cannot be read"
+    );
   }
 
   #copy(value: unknown): unknown {
@@ -72,6 +77,9 @@ export class ErrorCopier {
       const text =
         this.#options.usesJson && !ArrayBuffer.isView(value) ? attempt(() => (value as Date).toJSON()) : undefined;
       if (typeof text === "string" && !(value instanceof Error) && !this.#isEncodable(value)) return text;
+      // JSON shows an array's elements even if they are not enumerable.
+      if (attempt(() => Array.isArray(value)) && toJsonOf(value) !== undefined && !this.#isEncodable(value))
+        return this.#copyJsonOf(value);
       const copy = this.#copies.get(value) ?? attempt(() => this.#createEmpty(value));
       if (copy !== undefined) {
         this.#copies.set(value, copy);
@@ -79,6 +87,11 @@ export class ErrorCopier {
       }
     }
     return this.#isEncodable(value) ? value : OMITTED;
+  }
+
+  #copyJsonOf(array: object): unknown {
+    const json = attempt(() => toJsonOf(array)!.call(array, ""));
+    return toJsonOf(json) === undefined ? this.#copy(json) : OMITTED;
   }
 
   /** Returns an empty object to copy `value` into, or undefined if `value` can only be kept or omitted whole. */
@@ -91,7 +104,11 @@ export class ErrorCopier {
     if (copy === undefined || isCustom || prototype === Object.getPrototypeOf(copy)) return copy;
     const builtIn = Object.getPrototypeOf(copy) as object;
     Object.setPrototypeOf(copy, prototype);
-    if (getOrInsertComputed(this.#encodablePrototypes, prototype, () => this.#isEncodable(copy))) return copy;
+    // The empty copy doesn't show what the original holds.
+    const type = constructorOf(value);
+    const mayWork = type === undefined || nameOf(type) === undefined || copyReason(value, type, true, false) === null;
+    if (mayWork && getOrInsertComputed(this.#encodablePrototypes, prototype, () => this.#isEncodable(copy)))
+      return copy;
     const { EventEmitter } = process.getBuiltinModule("node:events");
     // Don't copy sockets, streams and servers: they reference much of the process, and don't explain the error.
     return value instanceof EventEmitter ? undefined : Object.setPrototypeOf(copy, builtIn);
@@ -125,16 +142,24 @@ export class ErrorCopier {
         isComplete = wasComplete;
       });
     }
+    const json =
+      toJsonOf(original) === undefined || toJsonOf(original) === toJsonOf(copy)
+        ? undefined
+        : new OriginalJson(original);
+    const concealed = json?.conceal(copy) ?? [];
+    if (json?.isExceededBy(copy)) Object.setPrototypeOf(copy, basePrototypeOf(copy) ?? Object.prototype);
     // The methods of other classes may need what was omitted. An error is mostly tested with `instanceof`.
-    const hasLostClass = Object.getPrototypeOf(copy) !== Object.getPrototypeOf(original);
     if (!this.#options.hintsClasses || !(isError || isComplete)) return;
-    const type = hasLostClass ? classHintOf(original) : undefined;
-    const loss = isError && hasLostClass && this.#options.warns ? lostMethodReason(original) : null;
-    if (loss !== null) warnOfLoss(original, loss);
+    const hasLostClass = Object.getPrototypeOf(copy) !== Object.getPrototypeOf(original);
+    const hinted = hasLostClass ? hintedClassOf(original) : undefined;
+    if (hasLostClass && (hinted === undefined || json?.isExceededBy(hinted.type.prototype))) return;
+    const addHint = (key: string, value: string | undefined) =>
+      value !== undefined && Object.defineProperty(copy, key, { value, configurable: true });
+    addHint(CLASS_HINT, hinted?.text);
+    if (concealed.length > 0 && toJsonOf(hinted?.type.prototype) === toJsonOf(original))
+      addHint(CONCEALED_HINT, JSON.stringify(concealed));
     // Looking up the class has also found its exported constants.
-    const constant = hasLostClass && type === undefined ? undefined : constantHintOf(original, true);
-    if (type !== undefined) Object.defineProperty(copy, CLASS_HINT, { value: type, configurable: true });
-    if (constant !== undefined) Object.defineProperty(copy, CONSTANT_HINT, { value: constant, configurable: true });
+    addHint(CONSTANT_HINT, constantHintOf(original, true));
   }
 
   #isEncodable(value: unknown): boolean {

@@ -44,7 +44,7 @@ class Frame {
 
 /**
  * Writes a deeply nested object with an explicit stack, because the call stack overflows near 10,000 levels. `type` is
- * null for a plain array or object. Produces the same bytes as the recursive path, but is slower.
+ * null for a plain array or object. It is slower than the recursive path.
  */
 export function writeIteratively(encoder: IterativeEncoder, root: object, type: Composite | null, p: number): number {
   const stack: Frame[] = [];

@@ -1,7 +1,7 @@
 import { attempt } from "../../base/attempt.ts";
 import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { EncodeContext, Repairs } from "../context.ts";
-import { isUnknownError } from "../types/error.ts";
+import { mayBeCopied } from "../types/error.ts";
 import { unsupportedReason } from "./unsupported-value.ts";
 import { contentsOf, hiddenKeyOf, Walk } from "./walk.ts";
 
@@ -48,7 +48,7 @@ function repairsOf({ bad, dependents, hidden }: Dependencies, copyError: CopyErr
   const copies = new Map<object, object>();
   // The iterator also visits the owners that the loop adds.
   for (const value of bad) {
-    if (copyError !== null && isUnknownError(value)) copies.set(value, copyError(value));
+    if (copyError !== null && mayBeCopied(value)) copies.set(value, copyError(value));
     else for (const owner of dependents.get(value) ?? []) bad.add(owner);
   }
   const omitted = new Map<object, Set<unknown>>();

@@ -18,7 +18,7 @@ import { codeSupport } from "../registry/by-code.ts";
 import { baseTypeOf } from "../registry/by-prototype.ts";
 import { needsAllMembers } from "../registry/extras.ts";
 import { isSentByName } from "../registry/select.ts";
-import { isUnknownError } from "../types/error.ts";
+import { mayBeCopied } from "../types/error.ts";
 import { symbolReason } from "../types/scalars.ts";
 import { isBareBuffer } from "../types/views.ts";
 import { EncodeError } from "../wire/errors.ts";
@@ -139,15 +139,10 @@ function findUnsupported(encoder: EncodeContext, root: unknown): Found | null {
   return attempt(() => search(encoder, root)) ?? null;
 }
 
-/** Returns the path of the first object that passes `test`, or that of `root` if there is none. */
-export function pathOfFirst(encoder: EncodeContext, root: unknown, test: (object: object) => boolean): string {
-  return attempt(() => search(encoder, root, test))?.path ?? "$";
-}
-
 const LATE_BUFFER =
   "an earlier view has written its bytes without its class, lock or properties; put it before its views";
 
-function search(encoder: EncodeContext, root: unknown, test?: (object: object) => boolean): Found | null {
+function search(encoder: EncodeContext, root: unknown): Found | null {
   const seen = new Set<unknown>();
   const viewed = new Set<unknown>();
   const walk = new Walk(root);
@@ -161,7 +156,6 @@ function search(encoder: EncodeContext, root: unknown, test?: (object: object) =
         return foundAt(walk, encoder, CYCLE);
       continue;
     }
-    if (test?.(value)) return foundAt(walk, encoder);
     seen.add(value);
     if (viewed.has(value) && !isBareBuffer(value as ArrayBuffer)) return foundAt(walk, encoder, LATE_BUFFER);
     if (ArrayBuffer.isView(value)) viewed.add(value.buffer);
@@ -173,9 +167,15 @@ function search(encoder: EncodeContext, root: unknown, test?: (object: object) =
 function foundAt(walk: Walk, encoder: EncodeContext, reason: string | null = null): Found {
   const { value, parents } = walk;
   const isRepairable =
-    isUnknownError(value) || parents.some(parent => hiddenKeyOf(parent) !== undefined || isUnknownError(parent.object));
-  const holder = parents.find(({ object }) => typeof object === "object" && needsAllMembers(object, encoder))?.object;
+    mayBeCopied(value) || parents.some(parent => hiddenKeyOf(parent) !== undefined || mayBeCopied(parent.object));
+  const holder = parents.find(({ object }) => isExportedInstance(object, encoder))?.object;
   return { value, path: walk.path(), reason, isRepairable, holder };
+}
+
+function isExportedInstance(object: object, encoder: EncodeContext): boolean {
+  if (typeof object !== "object" || encoder.code || !needsAllMembers(object, encoder)) return false;
+  const type = constructorOf(object)!;
+  return nameOf(type) === undefined && knownNameOf(type) !== undefined;
 }
 
 /** Whether `value` is one of its own ancestors, and not inside a function, where objects always keep their identity. */

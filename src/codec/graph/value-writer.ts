@@ -1,15 +1,15 @@
 import { hasIndexes } from "../../runtime/values/index-keys.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
-import { shallowSizeOf } from "../../runtime/values/object-size.ts";
+import { sizeIn, summaryOf } from "../../runtime/values/object-size.ts";
 import type { AutomaticNames } from "../automatic/names.ts";
 import { isAnyBuffer, isArrayBuffer } from "../buffers/buffer-fields.ts";
 import type { Callable } from "../classes/callable.ts";
 import { prototypeReason, UnsupportedValue } from "../classes/unsupported-reasons.ts";
-import type { MessageState, Repairs, ValueEncoder } from "../context.ts";
+import type { MessageState, Repairs } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
-import { NOT_WRITTEN, valuesWriterOf, writeWithGeneratedCode } from "../jit/object-writer.ts";
+import { MAX_RECORD_SIZE, NOT_ADDED, type RecordEncoder, type Site } from "../jit/record-writer.ts";
 import { mayPackArray, writePackedArray, writePackedMap, writePackedSet } from "../packed/containers.ts";
-import { writeList } from "../packed/list.ts";
+import { prefetch, writeList } from "../packed/list.ts";
 import type { OpenRows } from "../packed/open-rows.ts";
 import { MIN_VIEWS, writeViews } from "../packed/views.ts";
 import { baseTypeOf } from "../registry/by-prototype.ts";
@@ -32,21 +32,11 @@ import { isReference } from "./walk.ts";
 
 const objectPrototype = Object.prototype;
 
-/**
- * A shape gets a generated writer once one message has this many of its objects. For rarer shapes one shared loop is
- * faster, because it is always optimized and stays in the processor's cache.
- */
-const COMPILED_USES = 128;
-/** A shape is also compiled once `messages` messages have each used it `uses` times, as with paginated records. */
-const PAGES = { uses: 32, messages: 64 };
-
 /** JavaScriptCore caches the key list of an object with up to this many keys. Larger objects are dictionaries. */
 const MAX_RECORD_KEYS = 128;
-/** Objects whose `shallowSizeOf` exceeds this are treated as dictionaries without listing their keys first. */
-const MAX_RECORD_SIZE = 640;
 
 /** Walks a value and writes it. `EncodeContext` documents the fields. */
-export abstract class ValueWriter extends BackReferenceWriter implements ValueEncoder {
+export abstract class ValueWriter extends BackReferenceWriter implements RecordEncoder<WrittenShape> {
   abstract readonly acceptReferences: boolean;
   abstract readonly code: boolean;
   abstract readonly errorStacks: boolean;
@@ -57,12 +47,11 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
   abstract readonly hintsClasses: boolean;
   abstract readonly shared: SharedArrayBuffer[] | null;
   /** @internal */
+  abstract roundTrip(value: object): (() => unknown) | null;
+  /** @internal */
   namesErrors = false;
-  copiesShared = false;
   /** @internal */
   repairs: Repairs | null = null;
-  /** @internal */
-  suspects: Map<unknown, object> = new Map();
   attachment: object | null = null;
   /** @internal */
   destination: Destination | null = null;
@@ -78,8 +67,8 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
   private ancestorDepth = 0;
 
   protected override forgetObjects(): void {
+    this.shapes.clear(this.memo.count);
     super.forgetObjects();
-    this.shapes.clear();
     this.openCustom = 0;
     this.openRows = null;
     this.ancestor = null;
@@ -118,34 +107,65 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     }
   }
 
-  /** Like `write`, for an array. */
-  writeArray(array: readonly unknown[], p: number, depth: number): number {
-    if (!this.identity && this.mayBeCycle(array, depth)) depth = c.MAX_RECURSION;
-    const number = this.identity ? this.memo.add(array) : this.addInTree(array);
-    if (number >= 0) return this.writeBackReference(number, p);
-    if (depth >= c.MAX_RECURSION || !isPlainArray(array)) return this.writeAs(this.typeIn(array), array, p, depth);
-    return this.writePlainArray(array, p, depth + 1);
+  /** Like `write`, for the value of a message. */
+  protected writeRoot(value: unknown): number {
+    if (typeof value !== "object" || value === null || Array.isArray(value)) return this.write(value, 0, 0);
+    const site = this.shapes.rootSite;
+    return site.write === null ? this.writeObject(value, 0, 0, site) : site.write(this, value, 0, 0, site);
   }
 
-  /** Like `write`, for an object that is neither an array nor a function. */
-  writeObject(object: object, p: number, depth: number): number {
+  /** @internal Like `write`, for a value at a site of a record. */
+  writeAt(site: Site, value: unknown, p: number, depth: number): number {
+    if (typeof value === "boolean") return this.writeByte(c.FALSE + Number(value), p);
+    if (value === null) return this.writeByte(c.NIL, p);
+    if (typeof value !== "object") return this.write(value, p, depth);
+    if (Array.isArray(value)) return this.writeArray(value, p, depth, site);
+    return site.write === null ? this.writeObject(value, p, depth, site) : site.write(this, value, p, depth, site);
+  }
+
+  /** Like `write`, for an array. `site` predicts the shape of its elements. */
+  writeArray(array: readonly unknown[], p: number, depth: number, site: Site | null = null): number {
+    if (!this.identity && this.mayBeCycle(array, depth)) depth = c.MAX_RECURSION;
+    const summary = summaryOf(array);
+    const number = this.identity ? this.memo.add(array, summary) : this.addInTree(array);
+    if (number >= 0) return this.writeBackReference(number, p);
+    if (depth >= c.MAX_RECURSION || !isPlainArray(array, summary))
+      return this.writeAs(this.typeIn(array), array, p, depth);
+    return this.writePlainArray(array, p, depth + 1, site);
+  }
+
+  /** Like `write`, for an object that is neither an array nor a function. `site` learns its shape. */
+  writeObject(object: object, p: number, depth: number, site: Site | null = null): number {
     if (!this.identity && this.mayBeCycle(object, depth)) depth = c.MAX_RECURSION;
     if ((object as { [c.REFERENCE_MARK]?: unknown })[c.REFERENCE_MARK] === true) return this.writeReference(object, p);
-    const number = this.identity ? this.memo.add(object) : this.addInTree(object);
-    if (number >= 0) return this.writeRepeated(object, number, p);
     const prototype = Object.getPrototypeOf(object) as object | null;
-    if (prototype !== objectPrototype) return this.writeAs(this.typeOf(object, prototype), object, p, depth);
+    const summary = prototype === objectPrototype ? summaryOf(object) : undefined;
+    const number = this.identity ? this.memo.add(object, summary) : this.addInTree(object);
+    if (number >= 0) return this.writeRepeated(object, number, p);
+    if (summary === undefined) return this.writeAs(this.typeOf(object, prototype), object, p, depth);
     if (depth >= c.MAX_RECURSION || (this.code && hasAccessors(object)))
       return this.writeAs(this.typeIn(object), object, p, depth);
-    const size = shallowSizeOf(object);
+    return this.writePlainObject(object, sizeIn(summary, object), p, depth, site);
+  }
+
+  /**
+   * @internal The start of `writeObject`, for generated code that has checked the prototype. Returns the same as
+   * `memo.add`, or `NOT_ADDED`.
+   */
+  addRecord(object: object, summary: number, depth: number): number {
+    if (depth >= c.MAX_RECURSION || this.code) return NOT_ADDED;
+    if (this.identity) return this.memo.add(object, summary);
+    return this.mayBeCycle(object, depth) ? NOT_ADDED : this.addInTree(object);
+  }
+
+  /** @internal Writes a numbered object of the estimated `size` whose prototype is `Object.prototype`. */
+  writePlainObject(object: object, size: number, p: number, depth: number, site: Site | null): number {
     if (size > MAX_RECORD_SIZE) return this.writeDictionary(object, size, p, depth);
     const keys = Object.keys(object);
     if (keys.length > MAX_RECORD_KEYS) return this.writeDictionary(object, size, p, depth);
-    // This generated code writes keys too. With shapes, keys are written only once, so it would not pay off.
-    const end = this.shapes.isRecording ? NOT_WRITTEN : writeWithGeneratedCode(this, object, keys, size, p, depth + 1);
-    if (end >= 0) return end;
-    if (!isOrdinaryMember(object, keys, size)) return this.writeAs(this.typeOf(object, prototype), object, p, depth);
-    return this.writeMembers(object as Record<string, unknown>, keys, p, depth + 1);
+    if (!isOrdinaryMember(object, keys, size))
+      return this.writeAs(this.typeOf(object, objectPrototype), object, p, depth);
+    return this.writeMembers(object as Record<string, unknown>, keys, p, depth + 1, site);
   }
 
   /** Writes a dictionary. Its keys are not cached, so this avoids the repeated enumeration of `writeMembers`. */
@@ -155,10 +175,19 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     const { keys, values } = entries;
     const shape = this.shapes.find(keys, PLAIN);
     const q = this.shapes.writeReference(this, shape, p);
-    if (q >= 0) return this.writeElements(values, values.length, q, depth + 1);
+    if (q >= 0) return this.writeEntries(values, shape!.credits, q, depth + 1);
     p = this.writeMapHeader(keys.length, p);
     for (let i = 0; i < keys.length; i++) p = this.write(values[i], this.writeString(keys[i]!, p), depth + 1);
     return this.endMap(keys, p, shape);
+  }
+
+  /** Writes the values of a shaped dictionary, with the same bytes as `writeProperties`. */
+  private writeEntries(values: readonly unknown[], credits: number[], p: number, depth: number): number {
+    for (let i = 0; i < values.length; i++) {
+      const value = values[i];
+      p = typeof value === "string" ? this.writeMember(value, p, credits, i) : this.write(value, p, depth);
+    }
+    return p;
   }
 
   /** Used instead of `memo.add` when `identity` is off. Tracks only buffers, so that views still share them. */
@@ -189,8 +218,8 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     if (type?.kind === "leaf") return this.writeLeaf(type, value, p);
     if (depth >= c.MAX_RECURSION) return writeIteratively(this, value, type, p);
     if (type !== null) return this.writeComposite(type, value, p, depth + 1);
-    if (Array.isArray(value)) return this.writePlainArray(value, p, depth + 1);
-    return this.writeMembers(value as Record<string, unknown>, Object.keys(value), p, depth + 1);
+    if (Array.isArray(value)) return this.writePlainArray(value, p, depth + 1, null);
+    return this.writeMembers(value as Record<string, unknown>, Object.keys(value), p, depth + 1, null);
   }
 
   private writeFunction(value: Callable, p: number, depth: number): number {
@@ -241,12 +270,13 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     }
   }
 
-  private writePlainArray(array: readonly unknown[], p: number, depth: number): number {
+  private writePlainArray(array: readonly unknown[], p: number, depth: number, site: Site | null): number {
     const length = array.length;
     // Only a Proxy can report an invalid length.
     if (length >>> 0 !== length) this.refuse(array);
     // Short arrays have no special form.
-    if (length < MIN_VIEWS) return this.writeElements(array, length, this.writeByte(c.FIXARRAY | length, p), depth);
+    if (length < MIN_VIEWS)
+      return this.writeElements(array, length, this.writeByte(c.FIXARRAY | length, p), depth, site);
     if (isSparse(array)) return this.writeComposite(sparseArray as unknown as Composite, array, p, depth);
     if (mayPackArray(this, array, length)) {
       const q = writePackedArray(this, array, p, depth);
@@ -254,51 +284,66 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     }
     p = this.writeArrayHeader(length, p);
     const q = writeViews(this, array, length, p);
-    return q >= 0 ? q : this.writeElements(array, length, p, depth);
+    return q >= 0 ? q : this.writeElements(array, length, p, depth, site);
   }
 
   /** Dispatches on the common types inline, like `writeProperties`, to save a call to `write` per element. */
-  private writeElements(array: readonly unknown[], length: number, p: number, depth: number): number {
+  private writeElements(
+    array: readonly unknown[],
+    length: number,
+    p: number,
+    depth: number,
+    site: Site | null,
+  ): number {
     for (let i = 0; i < length; i++) {
       const element = array[i];
       if (typeof element === "number") p = this.writeNumber(element, p);
       else if (typeof element === "string") p = this.writeText(element, p);
       else if (element === undefined) p = this.writeConstant(undefinedOrHole(array, i), p);
       else if (typeof element !== "object" || element === null) p = this.write(element, p, depth);
-      else p = Array.isArray(element) ? this.writeArray(element, p, depth) : this.writeObject(element, p, depth);
+      else if (Array.isArray(element)) p = this.writeArray(element, p, depth, site);
+      else {
+        site ??= this.shapes.listSite;
+        p = site.write === null ? this.writeObject(element, p, depth, site) : site.write(this, element, p, depth, site);
+      }
     }
     return p;
   }
 
-  private writeMembers(object: Record<string, unknown>, keys: readonly string[], p: number, depth: number): number {
+  private writeMembers(
+    object: Record<string, unknown>,
+    keys: readonly string[],
+    p: number,
+    depth: number,
+    site: Site | null,
+  ): number {
     const { shapes } = this;
     const shape = shapes.find(keys, PLAIN);
+    const writer = shape === null ? null : (shape.writer ?? shapes.countUse(shape));
+    if (writer !== null) {
+      site?.learn(writer);
+      return writer.writeMembers(this, object, p, depth);
+    }
     const q = shapes.writeReference(this, shape, p);
-    if (q >= 0) return this.writeValues(object, shape as WrittenShape, q, depth);
+    if (q >= 0) return this.writeProperties(object, keys, shape!.credits, q, depth);
     return this.endMap(
       keys,
-      this.writeProperties(object, keys, true, this.writeMapHeader(keys.length, p), depth),
+      this.writeProperties(object, keys, null, this.writeMapHeader(keys.length, p), depth),
       shape,
     );
   }
 
   /** Records the shape of a plain object that was written with its keys, ending at offset `end`. Returns `end`. */
-  endMap(keys: readonly string[], end: number, shape: WrittenShape | null = null): number {
+  endMap(keys: readonly string[], end: number, shape: WrittenShape | null): number {
     if (this.format === 2) this.shapes.define(this, keys, PLAIN, end, shape);
     return end;
   }
 
-  private writeValues(object: Record<string, unknown>, shape: WrittenShape, p: number, depth: number): number {
-    if (shape.writer !== null) return shape.writer(this, object, p, depth);
-    if (++shape.uses === COMPILED_USES || (shape.uses === PAGES.uses && ++shape.pages === PAGES.messages))
-      shape.writer = valuesWriterOf(shape.keys);
-    return this.writeProperties(object, shape.keys, false, p, depth);
-  }
-
+  /** `credits` are those of the shape that was referred to. If null, the keys are written too. */
   private writeProperties(
     object: Record<string, unknown>,
     keys: readonly string[],
-    withKeys: boolean,
+    credits: number[] | null,
     p: number,
     depth: number,
   ): number {
@@ -310,8 +355,9 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
       for (const key in object) {
         if (i >= count || key !== keys[i]) break;
         const value = object[key];
-        if (withKeys) p = this.writeString(key, p);
-        if (typeof value === "string") p = this.writeText(value, p);
+        if (credits === null) p = this.writeString(key, p);
+        if (typeof value === "string")
+          p = credits === null ? this.writeText(value, p) : this.writeMember(value, p, credits, i);
         else if (typeof value === "number") p = this.writeNumber(value, p);
         else if (typeof value !== "object" || value === null) p = this.write(value, p, depth);
         else p = Array.isArray(value) ? this.writeArray(value, p, depth) : this.writeObject(value, p, depth);
@@ -320,7 +366,9 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     }
     for (; i < count; i++) {
       const key = keys[i]!;
-      p = this.write(object[key], withKeys ? this.writeString(key, p) : p, depth);
+      const value = object[key];
+      if (credits === null) p = this.write(value, this.writeString(key, p), depth);
+      else p = typeof value === "string" ? this.writeMember(value, p, credits, i) : this.write(value, p, depth);
     }
     return p;
   }
@@ -376,6 +424,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
   }
 
   writeList(values: readonly unknown[], count: number, p: number, depth: number): number {
+    prefetch(values, count);
     return writeList(this, values, count, p, depth);
   }
 

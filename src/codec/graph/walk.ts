@@ -2,7 +2,7 @@ import { isObject } from "../classes/intrinsics.ts";
 import type { EncodeContext } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
 import { baseTypeOf } from "../registry/by-prototype.ts";
-import { needsAllMembers } from "../registry/extras.ts";
+import { isRequired } from "../registry/extras.ts";
 import { isPlain, typeOf } from "../registry/select.ts";
 import { hiddenAt } from "../registry/with-extras.ts";
 import { membersOf } from "../types/collections.ts";
@@ -89,7 +89,10 @@ export function contentsOf(value: unknown, encoder: EncodeContext): Contents[] {
       step: (i, key) => type.step(i + 1, key),
       needed: 0,
       children: extras.slice(1),
-      hiddenAt: needsAllMembers(value, encoder) ? undefined : i => hiddenAt(extras, i + 1),
+      hiddenAt(i) {
+        const key = hiddenAt(extras, i + 1) as string | symbol | undefined;
+        return key === undefined || isRequired(extras[0] as object, key, encoder) ? undefined : key;
+      },
     },
   ];
 }

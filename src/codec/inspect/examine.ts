@@ -2,9 +2,8 @@ import { IDENTITY } from "../../base/identity.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import type { Encoder } from "../encoder.ts";
 import { Bindings, captured } from "../functions/environment.ts";
-import { lossOf } from "../graph/losses.ts";
 import { unsupportedReason } from "../graph/unsupported-value.ts";
-import { type Contents, contentsOf, isReference, stepOf, Walk } from "../graph/walk.ts";
+import { type Contents, contentsOf, stepOf, Walk } from "../graph/walk.ts";
 import { EncodeError } from "../wire/errors.ts";
 import { memberStep } from "../wire/path.ts";
 import { FailTuple } from "./failure.ts";
@@ -45,13 +44,8 @@ class Thrown {
 }
 
 /** Checks a whole value, continuing after failures. Visits each object once. */
-export function examine(
-  root: unknown,
-  rootName: string,
-  encoder: Encoder,
-): { tree: Examined; failures: FailTuple[]; losses: FailTuple[] } {
+export function examine(root: unknown, rootName: string, encoder: Encoder): { tree: Examined; failures: FailTuple[] } {
   const failures: FailTuple[] = [];
-  const losses: FailTuple[] = [];
   const seen = new Set<unknown>();
   const walk = new Walk(root);
   // The results for the walk's parents and its latest value, whose children may not all be checked yet.
@@ -69,14 +63,11 @@ export function examine(
     const { reason, contents } = check(value, encoder);
     const failure = reason === null ? null : failureAt(walk, name, shown, reason);
     if (failure !== null) failures.push(failure);
-    const mayLose = reason === null && typeof value === "object" && value !== null && !isReference(value);
-    const loss = mayLose && losses.length < MAX_FAILURES ? lossOf(value, encoder) : null;
-    if (loss !== null) losses.push(failureAt(walk, name, value, loss));
     open.push({ name, value: shown, failure, failing: [], passing: [], passingCount: 0 });
     walk.enter(contents);
   } while (failures.length < MAX_FAILURES && walk.next());
   closeFrom(1);
-  return { tree: open[0]!, failures, losses };
+  return { tree: open[0]!, failures };
 }
 
 function check(value: unknown, encoder: Encoder): { reason: string | null; contents: Contents[] } {

@@ -1,4 +1,4 @@
-import { checkOptions } from "../../base/arguments.ts";
+import { checkLimit, checkOptions } from "../../base/arguments.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import type { Size } from "../../base/units/size.ts";
 import { Encoder } from "../encoder.ts";
@@ -19,7 +19,12 @@ export interface ExplainOptions {
   items?: number;
 }
 
-const OPTION_NAMES = new OptionNames<ExplainOptions>("explain", { bufferThreshold: 1, code: 1, depth: 1, items: 1 });
+const OPTION_NAMES = new OptionNames<ExplainOptions>("explain", {
+  bufferThreshold: 1,
+  code: "boolean",
+  depth: 1,
+  items: 1,
+});
 
 /** The encoding of one part of a value. */
 export interface ExplainedPart {
@@ -71,8 +76,10 @@ export class Explanation {
  * ```
  */
 export function explain(value: unknown, options: ExplainOptions = {}): Explanation {
-  checkOptions(options, "{ depth: 1 }", OPTION_NAMES);
+  checkOptions(options, "{ depth: 1 }", OPTION_NAMES, true);
   const { bufferThreshold = DEFAULT_BUFFER_THRESHOLD, code = false, depth = 4, items = 10 } = options ?? {};
+  checkLimit(depth, "depth");
+  checkLimit(items, "items");
   const encoder = new Encoder({ bufferThreshold, acceptReferences: true, code, automaticNames: true });
   const message = encoder.encode(value);
   // Loaded on first use, because every program imports this file.

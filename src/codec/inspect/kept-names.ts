@@ -3,7 +3,7 @@
 import { parseName, shortName } from "../automatic/name.ts";
 import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
 import { OPAQUE_CLASS } from "../registry/extras.ts";
-import { CLASS_HINT, CONSTANT_HINT } from "../registry/hints.ts";
+import { CLASS_HINT, isHintKey } from "../registry/hints.ts";
 
 const ownValue = (object: object, key: PropertyKey): unknown => Object.getOwnPropertyDescriptor(object, key)?.value;
 
@@ -19,5 +19,5 @@ export function keptClassOf(object: object): string | undefined {
 
 /** Returns the names of an object's own properties, including those that are not enumerable, but no hints. */
 export function keysWithoutHints(object: object): string[] {
-  return Object.getOwnPropertyNames(object).filter(key => key !== CLASS_HINT && key !== CONSTANT_HINT);
+  return Object.getOwnPropertyNames(object).filter(key => !isHintKey(key));
 }

@@ -1,4 +1,4 @@
-import { checkOptions, wrongType } from "../../base/arguments.ts";
+import { checkLimit, checkOptions, checkString, wrongType } from "../../base/arguments.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { Encoder } from "../encoder.ts";
 import type { Examined, examine } from "./examine.ts";
@@ -24,8 +24,8 @@ export interface InspectOptions {
 const OPTION_NAMES = new OptionNames<InspectOptions>("inspectSerializability", {
   name: 1,
   depth: 1,
-  code: 1,
-  references: 1,
+  code: "boolean",
+  references: "boolean",
   stream: 1,
 });
 
@@ -37,8 +37,6 @@ export interface Serializability {
   readonly failures: readonly FailTuple[];
   /** The parts that can be encoded only with `code: true`, or after `register`. */
   readonly needsCode: readonly FailTuple[];
-  /** The parts that are encoded with a warning, because they may not work in the reader. */
-  readonly losses: readonly FailTuple[];
 }
 
 const LINE = "=".repeat(66);
@@ -53,9 +51,11 @@ const SHOWN_FAILURES = 20;
  * @example `inspectSerializability({ later: Promise.resolve(1) }); // prints the reason`
  */
 export function inspectSerializability(value: unknown, options: InspectOptions = {}): Serializability {
-  checkOptions(options, "{ depth: 1 }", OPTION_NAMES);
+  checkOptions(options, "{ depth: 1 }", OPTION_NAMES, true);
   const { name = "value", depth = 3, code = true, references = true, stream } = options ?? {};
-  const { tree, failures, losses } = check(value, name, code, references);
+  checkString(name, "name");
+  checkLimit(depth, "depth");
+  const { tree, failures } = check(value, name, code, references);
   const failed = new Set(failures.map(({ path }) => path));
   const needsCode = code ? check(value, name, false, references).failures.filter(({ path }) => !failed.has(path)) : [];
   if (stream !== null) {
@@ -66,19 +66,18 @@ export function inspectSerializability(value: unknown, options: InspectOptions =
         "These parts need { code: true } or register(). By default, put() and encode() refuse them:",
         unstated,
       ),
-      ...section("These parts are accepted, but not fully preserved:", losses),
     ];
     const text = `${lines.join("\n")}\n`;
     if (stream === undefined) console.log(text.trimEnd());
     else if (typeof stream.write === "function") stream.write(text);
     else throw wrongType("stream", stream, "an object with a write method, or null");
   }
-  return { ok: failures.length === 0, failures, needsCode, losses };
+  return { ok: failures.length === 0, failures, needsCode };
 }
 
 function check(value: unknown, name: string, code: boolean, acceptReferences: boolean): ReturnType<typeof examine> {
   const encoder = new Encoder({ code, acceptReferences, automaticNames: true });
-  encoder.warns = false;
+  encoder.isTrial = true;
   encoder.automatic.force();
   encoder.repairs = encoder.findRepairs(value);
   // Loaded on first use, because every program imports this file.

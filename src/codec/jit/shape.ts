@@ -1,6 +1,7 @@
-import { shallowSizeOf } from "../../runtime/values/object-size.ts";
+import { hasNoExtraKeys, shallowSizeOf } from "../../runtime/values/object-size.ts";
 import { BUILTIN, ordinarySize } from "../types/builtin-objects.ts";
-import { areSparse, hasNoExtraKeys, setProperty } from "../types/property.ts";
+import { areSparse, setProperty } from "../types/property.ts";
+import { REFERENCE_MARK } from "../wire/constants.ts";
 import { makeCode, memoized, quoteKeys } from "./code.ts";
 
 /** The values of one property across a list of records. */
@@ -85,8 +86,9 @@ function select(keys: readonly string[], values: readonly unknown[], count: numb
   for (let i = 0; i < count; i++) {
     const object = values[i] as object;
     if (isPlain(object) && hasKeys(object, keys)) {
-      if (shallowSizeOf(object) !== size) size = ordinarySize(object, keys);
-      if (size !== BUILTIN) {
+      const bytes = shallowSizeOf(object);
+      if (bytes !== size) size = ordinarySize(object, keys, bytes);
+      if (size !== BUILTIN && hasNoExtraKeys(object, keys.length, bytes)) {
         found.push(object);
         continue;
       }
@@ -100,7 +102,7 @@ function hasKeys(object: object, keys: readonly string[]): boolean {
   const own = Object.keys(object);
   if (own.length !== keys.length) return false;
   for (let k = 0; k < own.length; k++) if (own[k] !== keys[k]) return false;
-  return hasNoExtraKeys(object, own.length);
+  return true;
 }
 
 function gather(keys: readonly string[], objects: readonly object[], columns: readonly Column[]): boolean {
@@ -138,6 +140,7 @@ function compile(keys: readonly string[]): Shape["code"] {
   if (quoted === null || areSparse(keys)) return null;
   const each = (line: (key: string, k: number) => string, between = " ") => quoted.map(line).join(between);
   const columns = `const ${each((_, k) => `c${k} = columns[${k}]`, ", ")};`;
+  // Reading `mark` makes the JIT check the object's hidden class, from which it knows the prototype and the keys.
   const body = `return {
     select(values, count, missed) {
       const found = new Array(count);
@@ -145,11 +148,12 @@ function compile(keys: readonly string[]): Shape["code"] {
       let size = NaN;
       for (let i = 0; i < count; i++) {
         const o = values[i];
-        if (isPlain(o)) {
+        if (typeof o === "object" && o !== null && o[mark] !== true && Object.getPrototypeOf(o) === Object.prototype) {
           const keys = Object.keys(o);
-          if (keys.length === ${keys.length} && ${each((key, k) => `keys[${k}] === ${key}`, " && ")} && hasNoExtraKeys(o, ${keys.length})) {
-            if (shallowSizeOf(o) !== size) size = ordinarySize(o, keys);
-            if (size !== BUILTIN) {
+          if (keys.length === ${keys.length} && ${each((key, k) => `keys[${k}] === ${key}`, " && ")}) {
+            const bytes = shallowSizeOf(o);
+            if (bytes !== size) size = ordinarySize(o, keys, bytes);
+            if (size !== BUILTIN && hasNoExtraKeys(o, ${keys.length}, bytes)) {
               found[length++] = o;
               continue;
             }
@@ -185,5 +189,5 @@ function compile(keys: readonly string[]): Shape["code"] {
       }
     },
   };`;
-  return makeCode({ isPlain, hasNoExtraKeys, shallowSizeOf, ordinarySize, BUILTIN }, body);
+  return makeCode({ mark: REFERENCE_MARK, hasNoExtraKeys, shallowSizeOf, ordinarySize, BUILTIN }, body);
 }

@@ -98,6 +98,7 @@ function sampleOf(values: List, count: number): List {
 
 /** Returns a value of the most common kind, ignoring nulls, or null if no kind is common enough. */
 function mostCommon(sample: List): unknown {
+  if (startsUniform(sample)) return sample[0];
   const tallies: { readonly kind: Kind; readonly example: unknown; count: number }[] = [];
   let best: (typeof tallies)[number] | undefined;
   let values = 0;
@@ -116,6 +117,16 @@ function mostCommon(sample: List): unknown {
   }
   if (best === undefined) return firstValue(sample, sample.length);
   return best.count * MAX_KIND_SPACING >= values ? best.example : null;
+}
+
+/** Whether more than the first half of a sample has one kind, as in most columns. That needs no tallies. */
+function startsUniform(sample: List): boolean {
+  const kind = kindOf(sample[0]);
+  const type = typeof sample[0];
+  for (let i = sample.length >> 1; i > 0; i--) {
+    if (type === "object" ? !isSameKind(kindOf(sample[i]), kind) : typeof sample[i] !== type) return false;
+  }
+  return kind !== "other";
 }
 
 function kindOf(value: unknown): Kind {

@@ -31,18 +31,18 @@ function isPackable(value: unknown): boolean {
   return value === null || (isShortString(value) && value.isWellFormed());
 }
 
-/** Assigns indexes to distinct strings. Hashing only three characters is several times faster than a Map. */
+/** Assigns indexes to distinct strings. Hashing only four characters is several times faster than a Map. */
 class StringIndex {
   readonly values: (string | null)[] = [];
   /** By hash: the index of the first entry with that hash, plus 1. Slot 0 is for null. */
-  private readonly slots: Int32Array;
+  private readonly slots: number[];
   private readonly shift: number;
   /** The entries whose slot was already taken. */
-  private readonly collided = new Map<string | null, number>();
+  private collided: Map<string | null, number> | null = null;
 
   constructor(expected: number) {
     this.shift = Math.max(Math.clz32(expected), 32 - MAX_SLOT_BITS);
-    this.slots = new Int32Array((1 << (32 - this.shift)) + 1);
+    this.slots = zeros((1 << (32 - this.shift)) + 1);
   }
 
   /** Returns the index of a value, after adding it if it is new. */
@@ -54,17 +54,23 @@ class StringIndex {
       return this.values.length - 1;
     }
     if (this.values[first] === value) return first;
+    this.collided ??= new Map();
     const index = getOrInsert(this.collided, value, this.values.length);
     if (index === this.values.length) this.values.push(value);
     return index;
   }
 }
 
+/** V8 takes as long to allocate a typed array as to write a short column. */
+function zeros(length: number): number[] {
+  return new Array(length).fill(0);
+}
+
 function hashOf(text: string): number {
   const { length } = text;
   if (length < 2) return length;
   const end = (text.charCodeAt(length - 1) << 8) ^ (text.charCodeAt(length - 2) << 16);
-  return Math.imul(length ^ end ^ (text.charCodeAt((length - 2) >> 1) << 24), 0x9e3779b1);
+  return Math.imul(length ^ end ^ (text.charCodeAt(1) << 4) ^ (text.charCodeAt((length - 2) >> 1) << 24), 0x9e3779b1);
 }
 
 /**
@@ -74,7 +80,7 @@ function hashOf(text: string): number {
 function seemToRepeat(values: List, count: number): boolean {
   const samples = Math.min(Math.ceil(Math.sqrt(count) * 2), count - 1);
   const seen = new StringIndex(samples * 4);
-  const occurrences = new Uint32Array(samples);
+  const occurrences = zeros(samples);
   let strings = 0;
   let units = 0;
   let runs = 0;

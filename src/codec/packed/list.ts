@@ -61,6 +61,25 @@ export function writeList(
   return packed < 0 ? writePlain(encoder, values, count, p, depth) : packed;
 }
 
+/** Longer lists would not stay in the processor's cache from `prefetch` until they are written. */
+const MAX_PREFETCHED = 4096;
+/** Keeps the JIT from eliminating the loads of `prefetch`. */
+const prefetched = { sum: 0 };
+
+/**
+ * Loads a column's strings and objects into the processor's cache. They are scattered in memory, and the loops that
+ * pack them do so much per element that they would wait for each miss in turn. Here the misses overlap.
+ */
+export function prefetch(column: List, count: number): void {
+  if (count > MAX_PREFETCHED || typeof column[0] === "number" || typeof column[0] === "boolean") return;
+  let sum = 0;
+  for (let i = 0; i < count; i++) {
+    const value = column[i];
+    sum ^= typeof value === "string" ? value.length : Number(typeof value === "object");
+  }
+  prefetched.sum = sum;
+}
+
 /**
  * Writes the elements that `packer` has selected. Repeated objects and arrays with holes are too expensive to look for
  * in every list, so they are split off only after they made the packer fail.

@@ -14,7 +14,7 @@ import { opaqueName } from "../types/named.ts";
 import { opaqueType } from "../types/opaque.ts";
 import { regexp } from "../types/regexp.ts";
 import { temporal } from "../types/temporal.ts";
-import { arrayBuffer, loneView, sharedBuffer, view } from "../types/views.ts";
+import { arrayBuffer, gathered, loneView, sharedBuffer, view } from "../types/views.ts";
 import { headers, searchParams, url } from "../types/web.ts";
 
 /** The types that are selected by an object's prototype. Register a new type here. */
@@ -24,6 +24,7 @@ export const objectTypes = [
   sharedBuffer,
   view,
   loneView,
+  gathered,
   opaqueName,
   map,
   set,

@@ -1,11 +1,12 @@
 // Finds what an object has beyond its base type. `with-extras.ts` encodes that.
 
 import * as types from "node:util/types";
+import { attempt } from "../../base/attempt.ts";
 import { portableKey } from "../../runtime/values/emitters.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
 import { isRuntimeDetail } from "../../runtime/values/native-class.ts";
-import { knownNameOf } from "../automatic/names.ts";
 import type { Callable } from "../classes/callable.ts";
+import { engineClassName } from "../classes/engine-classes.ts";
 import { isEngineClass, isObject } from "../classes/intrinsics.ts";
 import { nameOf } from "../classes/names.ts";
 import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
@@ -31,7 +32,9 @@ export function isOpaqueClass(type: unknown): boolean {
 /** Whether an object has "extras": a subclass, added properties, or a frozen, sealed or non-extensible state. */
 export function hasExtras(value: object, base: Leaf | Composite | null, allowed: TypeOptions): boolean {
   if (value instanceof OpaqueValue) return value.around !== null;
-  if (!Object.isExtensible(value) || accessorsOf(value, base, allowed).sent.length > 0) return true;
+  if (!Object.isExtensible(value)) return true;
+  const { sent, stale } = accessorsOf(value, base, allowed);
+  if (sent.length + stale.length > 0) return true;
   // A type with no `prototypes`, such as a class instance, writes the class itself, so the class is not an extra.
   if (base?.isBare?.(value) === true) return base.prototypes.length > 0 && extraClass(value, base, allowed) !== null;
   if (extraClass(value, base, allowed) !== null || extraKeys(value, base, allowed).length > 0) return true;
@@ -69,7 +72,7 @@ function isPostgresResult(value: object): boolean {
 }
 
 /** Returns the class that a message names or contains for an object, unless its type implies it. */
-export function sentClassOf(value: object, allowed: TypeOptions): Callable | undefined {
+function sentClassOf(value: object, allowed: TypeOptions): Callable | undefined {
   const base = baseTypeOf(value);
   const type = base === (instance as unknown) ? constructorOf(value) : extraClass(value, base, allowed);
   return typeof type === "function" ? (type as Callable) : undefined;
@@ -91,24 +94,11 @@ export function inheritedKeysOf(
 
 /** Returns the own keys that the base type does not write, except for the omitted ones. */
 export function extraKeys(value: object, base: Leaf | Composite | null, allowed: TypeOptions): (string | symbol)[] {
-  return allExtraKeys(value, base).filter(key => {
-    if (!isOmitted(value, key, allowed)) return portableKey(value, key) !== null;
-    allowed.suspects.set(key, value);
-    return false;
-  });
-}
-
-export function omittedKeys(value: object, allowed: TypeOptions): (string | symbol)[] {
-  return allExtraKeys(value, baseTypeOf(value)).filter(key => isOmitted(value, key, allowed));
-}
-
-/** Returns the keys of the accessors that are encoded as their values, although the `code` option is set. */
-export function lostAccessors(value: object, allowed: TypeOptions): readonly (string | symbol)[] {
-  return accessorsOf(value, baseTypeOf(value), allowed).lost;
+  return allExtraKeys(value, base).filter(key => !isOmitted(value, key, allowed) && portableKey(value, key) !== null);
 }
 
 type Accessors = ReturnType<typeof import("../functions/accessors.ts").accessorsOf>;
-const NO_ACCESSORS: Accessors = { sent: [], lost: [] };
+const NO_ACCESSORS: Accessors = { sent: [], stale: [] };
 
 export function accessorSupport(): typeof import("../functions/accessors.ts") {
   return require("../functions/accessors.ts");
@@ -118,20 +108,38 @@ export function accessorsOf(value: object, base: Leaf | Composite | null, allowe
   if (!allowed.code || base?.prototypes.length || !hasAccessors(value)) return NO_ACCESSORS;
   // The exports of a module that was compiled to CommonJS are sent as values, like those of a namespace.
   if (Object.hasOwn(value, "__esModule")) return NO_ACCESSORS;
-  const { sent, lost } = accessorSupport().accessorsOf(value);
   // An accessor may need a property that is omitted, or capture a value that can't be encoded.
-  if (allowed.repairs?.omitted.has(value) || omittedKeys(value, allowed).length > 0)
-    lost.push(...sent.splice(0).map(([key]) => key));
-  if (lost.length > 0) allowed.suspects.set(lost[0], value);
-  return { sent, lost };
+  const isIncomplete =
+    allowed.repairs?.omitted.has(value) || allExtraKeys(value, base).some(key => isOmitted(value, key, allowed));
+  return accessorSupport().accessorsOf(value, !isIncomplete);
 }
 
-/** Whether an object is refused instead of losing a non-enumerable property, which its methods probably need. */
+/** Whether an object has a class whose methods may need any of its non-enumerable properties. */
 export function needsAllMembers(value: object, allowed: TypeOptions): boolean {
-  if (allowed.code || !allowed.automatic.isInUse || value instanceof Error) return false;
-  const type = sentClassOf(value, allowed);
-  return type !== undefined && nameOf(type) === undefined && knownNameOf(type) !== undefined;
+  const type = value instanceof Error ? undefined : sentClassOf(value, allowed);
+  return type !== undefined && engineClassName(type) === undefined;
 }
+
+/** The methods that the language calls by itself, and silently does without. */
+const CONVERSIONS: ReadonlySet<unknown> = new Set(["toJSON", "toString", "valueOf", Symbol.toPrimitive]);
+
+/** Whether an object is refused instead of losing a non-enumerable property. Libraries keep bookkeeping in the others. */
+export function isRequired(value: object, key: string | symbol, allowed: TypeOptions): boolean {
+  const member: unknown = Object.getOwnPropertyDescriptor(value, key)?.value;
+  if (typeof member !== "function") return needsAllMembers(value, allowed);
+  if (value instanceof Error) return key === "toJSON";
+  const inherited: unknown = attempt(() => Object.getPrototypeOf(value)[key]);
+  if (typeof inherited === "function") {
+    // A bound copy of a method, or a guard with which a cache shadows a mutating method of a Map or Date.
+    if (!CONVERSIONS.has(key) || (isNative(member as Callable) && !isNative(inherited as Callable))) return false;
+    // A format for an array's elements, as in the subnets of ipaddr.js.
+    if (key === "toString" && Array.isArray(value)) return false;
+  }
+  const isMethod = typeof key === "string" || isWellKnown(key);
+  return isMethod || needsAllMembers(value, allowed);
+}
+
+const isWellKnown = (key: symbol): boolean => Symbol.keyFor(key) === undefined && symbolReason(key) === null;
 
 /**
  * Whether a non-enumerable property is omitted because it is certainly unencodable: its key or value is a unique
@@ -150,9 +158,7 @@ function isOmitted(value: object, key: string | symbol, allowed: TypeOptions): b
   // The `state` of a postgres.js result has the connection's secret key.
   if (isPostgresResult(value)) return true;
   const member = descriptor.value as unknown;
-  // A bound copy of a method is not missed.
-  const isBound = typeof member === "function" && key in (Object.getPrototypeOf(value) ?? {});
-  if (!isBound && needsAllMembers(value, allowed)) return false;
+  if (isRequired(value, key, allowed)) return false;
   if (typeof key === "symbol" && symbolReason(key) !== null) return true;
   if (typeof member === "symbol") return symbolReason(member) !== null;
   if (isObject(member) || descriptor.get !== undefined) automatic.noteOptional();

@@ -1,66 +1,84 @@
-// Signs that an instance depends on state which only its own process has. They prove nothing, so they only cause a warning.
+// Signs that an instance depends on something which only its own process has.
 
-import { isProxy } from "node:util/types";
 import { isNative } from "../../runtime/values/is-native.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { search } from "../automatic/load.ts";
-import { knownNameOf } from "../automatic/names.ts";
+import type { Sentinel } from "../automatic/sentinels.ts";
 import type { Callable } from "../classes/callable.ts";
-import { nameOf } from "../classes/names.ts";
 import { ownConstructor, rebuildAdvice } from "../classes/unsupported-reasons.ts";
+import { ownMethodsOf } from "./private-state.ts";
 
-/** The methods with which a class releases a resource, if they take no argument. */
-const RELEASES: readonly (string | symbol)[] = [Symbol.dispose, Symbol.asyncDispose, "dispose", "free"];
-/** Other classes often have these too. */
-const MAY_RELEASE = ["close", "destroy", "release", "delete", "disconnect", "terminate"];
+export type { Sentinel };
 
-const LOOKS_ITSELF_UP = /(?<![\w$.])[\w$]+\.get\(this\)/;
+const DISPOSALS = [Symbol.dispose, Symbol.asyncDispose] as const;
+const OR_REGISTER = "if copies do work, register() its class on both sides";
 
-/** Returns null if there is no sign. The weaker ones don't count for a registered class, so `register` ends a false alarm. */
-export function outsideStateReason(value: object, type: Callable): string | null {
-  if (value instanceof Error) return null;
-  // A Proxy that was added later, as by Vue's `reactive`, is not something that the class relies on.
-  if (isProxy(value) && constructsProxy(type))
-    return `its constructor returns a Proxy, whose traps a copy lacks; ${rebuildAdvice(value)}`;
-  const members = membersOf(value);
-  const releaseAmong = (keys: typeof RELEASES) => keys.find(key => members.get(key)?.value?.length === 0);
-  const resource = (key: string | symbol) =>
-    `its class has a method ${typeof key === "string" ? key : `[${key.description}]`}(), so it may hold a resource that a copy lacks`;
-  const release = releaseAmong(RELEASES);
-  if (release !== undefined) return `${resource(release)}; ${rebuildAdvice(value)}`;
-  if (nameOf(type) !== undefined) return null;
-  const advice = `${rebuildAdvice(value)}; if copies do work, register() its class`;
-  const other = releaseAmong(MAY_RELEASE);
-  if (other !== undefined) return `${resource(other)}; ${advice}`;
-  const methods = [...members.values()].map(({ value, get }) => (get ?? value) as Callable);
-  if (methods.some(method => LOOKS_ITSELF_UP.test(Function.prototype.toString.call(method))))
-    return `its methods look it up in a WeakMap, which lacks the copy; ${advice}`;
-  const sentinel = knownNameOf(type) && search().sentinelOf(type, methods, usesOuter);
-  if (sentinel === undefined) return null;
-  return `its methods compare with the object ${sentinel} of their module, and don't recognize a copy of that; ${advice}`;
+/** Explains that an instance has a method that releases a resource, such as a descriptor or WebAssembly's memory. */
+export function disposalReason(value: object): string | null {
+  // An allocator's `free` takes what it frees.
+  const key =
+    [...DISPOSALS, "dispose"].find(key => methodOf(value, key) !== undefined) ??
+    (methodOf(value, "free")?.length === 0 ? "free" : undefined);
+  return key === undefined ? null : `${handleReason(key)}; ${rebuildAdvice(value)}; ${OR_REGISTER}`;
 }
 
+/** Like `disposalReason`, for an object without a class. */
+export function ownDisposalReason(value: object): string | null {
+  if (!Object.hasOwn(value, Symbol.dispose) && !Object.hasOwn(value, Symbol.asyncDispose)) return null;
+  const key = DISPOSALS.find(key => methodOf(value, key) !== undefined);
+  return key === undefined
+    ? null
+    : `${handleReason(key)}; leave it out, or give it a method Symbol.for("plasmid.reduce")`;
+}
+
+function handleReason(key: string | symbol): string {
+  const name = typeof key === "string" ? key : `[${key.description}]`;
+  return `it has a method ${name}(), so it may be a handle, and a copy would use whatever resource its reader has under that handle`;
+}
+
+/** Returns an object's own method, or one of a class that is not built in. Calls no getter. */
+function methodOf(value: object, key: string | symbol): Callable | undefined {
+  for (let at: object | null = value; at !== null; at = Object.getPrototypeOf(at)) {
+    const type = at === value ? undefined : ownConstructor(at);
+    if (type !== undefined && isNative(type)) break;
+    const member = Object.getOwnPropertyDescriptor(at, key);
+    if (member !== undefined) return typeof member.value === "function" ? member.value : undefined;
+  }
+  return undefined;
+}
+
+/** For an instance that is a Proxy. One that was added later, as by Vue's `reactive`, is nothing that its class relies on. */
+export function constructedProxyReason(value: object, type: Callable): string | null {
+  return constructsProxy(type)
+    ? `its constructor returns a Proxy, whose traps a copy would lack; ${rebuildAdvice(value)}`
+    : null;
+}
+
+const proxyClasses = new WeakMap<Callable, boolean>();
+
 function constructsProxy(type: unknown): boolean {
-  if (typeof type !== "function" || isNative(type as Callable)) return false;
+  return typeof type === "function" && getOrInsertComputed(proxyClasses, type as Callable, findProxyConstructor);
+}
+
+function findProxyConstructor(type: Callable): boolean {
+  if (isNative(type)) return false;
   const { mayReturnProxy } =
     require("../functions/constructor-result.ts") as typeof import("../functions/constructor-result.ts");
   return mayReturnProxy(type) || constructsProxy(Object.getPrototypeOf(type));
 }
 
+/** Finds the sentinels of a class with an automatic name. */
+export function sentinelsOf(type: Callable): Sentinel[] {
+  return search().sentinelsOf(type, ownMethodsOf(type.prototype), usesOuter);
+}
+
+export function sentinelReason(value: object, sentinels: readonly Sentinel[]): string | null {
+  const held = sentinels.find(({ key, resembles }) => resembles(Object.getOwnPropertyDescriptor(value, key)?.value));
+  if (held === undefined) return null;
+  return `its property ${held.key} seems to be the object ${held.name} of its module, and its methods would not recognize a copy of that; ${rebuildAdvice(value)}; ${OR_REGISTER}`;
+}
+
 function usesOuter(method: Callable, name: string): boolean {
   const { sourceOf } = require("../functions/source.ts") as typeof import("../functions/source.ts");
   return sourceOf(method).free.includes(name);
-}
-
-/** Returns the methods and getters that an object inherits from classes that are not built in. */
-function membersOf(value: object): Map<string | symbol, PropertyDescriptor> {
-  const members = new Map<string | symbol, PropertyDescriptor>();
-  for (let at = Object.getPrototypeOf(value); at !== null; at = Object.getPrototypeOf(at)) {
-    const type = ownConstructor(at);
-    if (type !== undefined && isNative(type)) break;
-    for (const key of Reflect.ownKeys(at)) {
-      const member = Object.getOwnPropertyDescriptor(at, key)!;
-      if (typeof (member.get ?? member.value) === "function" && !members.has(key)) members.set(key, member);
-    }
-  }
-  return members;
 }

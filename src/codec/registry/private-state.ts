@@ -7,7 +7,7 @@ import type { Callable } from "../classes/callable.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import { nameOf } from "../classes/names.ts";
 import { customOf } from "../classes/serializers.ts";
-import { conversionAdvice, nativeAncestor, rebuildAdvice } from "../classes/unsupported-reasons.ts";
+import { conversionAdvice, nativeAncestor, ownConstructor, rebuildAdvice } from "../classes/unsupported-reasons.ts";
 import { symbolReason } from "../types/scalars.ts";
 import { REFERENCE_MARK } from "../wire/constants.ts";
 
@@ -44,6 +44,32 @@ export const hasPrivateMembers: (type: Callable) => boolean = inheritedTest(
     ).declaresPrivateMembers(type),
 );
 
+/** Whether a class's methods read a WeakMap by `this`, even if its constructor puts nothing there. */
+export function looksItselfUp(type: Callable): boolean {
+  return methodsOf(type.prototype).some(
+    method =>
+      Function.prototype.toString.call(method).includes(".get(this)") &&
+      (require("../functions/private-members.ts") as typeof import("../functions/private-members.ts")).readsState(
+        method,
+      ),
+  );
+}
+
+/** Returns the methods and getters of a prototype and its ancestors, up to the first built-in class. */
+function methodsOf(prototype: unknown): Callable[] {
+  if (!isObject(prototype)) return [];
+  const type = ownConstructor(prototype);
+  if (type !== undefined && isNative(type)) return [];
+  return [...ownMethodsOf(prototype), ...methodsOf(Object.getPrototypeOf(prototype))];
+}
+
+export function ownMethodsOf(prototype: object): Callable[] {
+  return Reflect.ownKeys(prototype).flatMap(key => {
+    const { value, get = value } = Object.getOwnPropertyDescriptor(prototype, key)!;
+    return key !== "constructor" && typeof get === "function" ? [get] : [];
+  });
+}
+
 const checkedClasses = new WeakSet<object>();
 
 /**
@@ -53,23 +79,32 @@ const checkedClasses = new WeakSet<object>();
 export function gainedMembersReason(type: unknown, code: boolean): string | null {
   if (checkedClasses.has(type as object) || typeof type !== "function") return null;
   const known = type as Callable;
-  // Writers accept private methods if the class is registered or sent as code, and have warned already.
+  // Stored data may have instances with private methods, if their class was registered or sent as code.
   const hasGained = () => hasPrivateState(known) || (!code && nameOf(known) === undefined && hasPrivateMembers(known));
   if (!attempt(hasGained)) {
     checkedClasses.add(type);
     return null;
   }
-  const remedy =
-    customOf(Object.create(type.prototype)) === null
-      ? 'Use ordinary properties, or give the class a method Symbol.for("plasmid.reduce") and replace'
-      : "Replace";
-  return `The class ${type.name} has private members that it lacked when a value was stored. A read runs no constructor, so the methods that use them throw. ${remedy} the stored values with new instances.`;
+  return `the class ${type.name} has private members that it lacked when the value was stored, and a read runs no constructor; store a new instance, or read the value with a class that has only properties`;
 }
 
-/** Explains why an instance may not work if it is restored from its properties; null if no reason is known. */
-export function uncopiedStateReason(value: object, type: Callable): string | null {
-  if (hasPrivateMembers(type) || isHandle(value))
-    return `its class has #private members or keeps state in a WeakMap, so the methods of a copy may throw; ${rebuildAdvice(value)}`;
+export function privateStateReason(value: object): string {
+  return `its class has #private fields or accessors, which the encoder cannot read; ${rebuildAdvice(value)}`;
+}
+
+/** Explains why no instance of a class works if it is restored from its properties; null if no reason is known. */
+export function hiddenStateReason(value: object, type: Callable): string | null {
+  if (hasPrivateState(type)) return privateStateReason(value);
+  return hasPrivateMembers(type) || looksItselfUp(type) ? weakStateReason(value) : null;
+}
+
+function weakStateReason(value: object): string {
+  return `its class has #private members or keeps state in a WeakMap, which a copy would lack; ${rebuildAdvice(value)}`;
+}
+
+/** Like `hiddenStateReason`, for what only an instance shows. */
+export function instanceStateReason(value: object): string | null {
+  if (isHandle(value)) return weakStateReason(value);
   // A Mongoose document has one for each array. If the instance is itself a Proxy, its class does not rely on them.
   if (types.isProxy(value) || !holds(value, types.isProxy)) return null;
   return `it holds a Proxy, which no longer tracks changes in a copy; ${rebuildAdvice(value)}`;
@@ -78,7 +113,7 @@ export function uncopiedStateReason(value: object, type: Callable): string | nul
 /** Whether an instance has no properties, and getters that look its state up elsewhere, as in polyfills of Temporal. */
 function isHandle(value: object): boolean {
   const members = Object.values(Object.getOwnPropertyDescriptors(Object.getPrototypeOf(value)));
-  const looksUp = members.some(({ get }) => /\(this[,)]/.test(String(get)));
+  const looksUp = members.some(({ get }) => /(?<!\b(?:Object|Reflect|JSON)\.\w{1,30})\(this[,)]/.test(String(get)));
   return looksUp && nativeAncestor(value) === null && Object.keys(value).length === 0;
 }
 
@@ -92,7 +127,7 @@ export function unregistrableReason(value: object, type: Callable): string | nul
       symbolReason(key) !== null &&
       Object.getOwnPropertyDescriptor(value, key)!.enumerable,
   );
-  const reason = uncopiedStateReason(value, type);
+  const reason = hiddenStateReason(value, type) ?? instanceStateReason(value);
   if (reason !== null || value instanceof Error || !(hasUniqueKey || holds(value, isFunction))) return reason;
   return `its class is not registered, and it holds functions or unique symbols; ${conversionAdvice(value)}copy the data that you need to a plain object, or call registerSerializer(${type.name || "value.constructor"}, …) on both sides`;
 }

@@ -4,6 +4,7 @@ import type { Callable } from "../classes/callable.ts";
 import { customOf } from "../classes/serializers.ts";
 import { constructorOf, nativeAncestor } from "../classes/unsupported-reasons.ts";
 import type { FunctionLister } from "../context.ts";
+import { throwReadOnly } from "./freeze.ts";
 import { hasPrivateState } from "./private-state.ts";
 
 /**
@@ -45,13 +46,6 @@ export function matchContents(
   return pairs;
 }
 
-/** Returns a test of whether any of the objects has since changed its entries or properties. */
-export function snapshotOf(objects: readonly object[]): () => boolean {
-  const list = () => objects.flatMap(object => (isValue(object) ? [] : membersOf(object, object)));
-  const before = list();
-  return () => !allMatch(before, list(), Object.is);
-}
-
 function allMatch(members: unknown[], others: unknown[], test: (member: unknown, other: unknown) => boolean): boolean {
   return members.length === others.length && members.every((member, i) => test(member, others[i]));
 }
@@ -71,8 +65,12 @@ function membersOf(object: object, copy: object): unknown[] {
   const isCounted = (key: string | symbol) =>
     Object.prototype.propertyIsEnumerable.call(object, key) ||
     // The engines give errors different hidden properties.
-    (Object.hasOwn(copy, key) && (key === "message" || !(object instanceof Error)));
+    (hasData(copy, key) && (key === "message" || !(object instanceof Error)));
   const keys = Reflect.ownKeys(object).filter(isCounted);
   const entries = object instanceof Map || object instanceof Set ? [...object.entries()].flat() : [];
   return [...entries, ...keys.flatMap(key => [key, Object.getOwnPropertyDescriptor(object, key)!.value])];
+}
+
+function hasData(object: object, key: string | symbol): boolean {
+  return Object.hasOwn(object, key) && Object.getOwnPropertyDescriptor(object, key)!.value !== throwReadOnly;
 }

@@ -1,4 +1,3 @@
-import { attempt } from "../../base/attempt.ts";
 import { isOrdinaryArray } from "../../runtime/values/object-size.ts";
 import { constantOf } from "../automatic/constants.ts";
 import { knownNameOf } from "../automatic/names.ts";
@@ -13,7 +12,6 @@ import {
   nativeAncestor,
   objectReason,
   prototypeReason,
-  rebuildAdvice,
   UnsupportedValue,
 } from "../classes/unsupported-reasons.ts";
 import type { TypeOptions } from "../context.ts";
@@ -21,20 +19,22 @@ import type { Composite, Leaf } from "../extension.ts";
 import { isOrdinaryObject, lostPrototypeReason } from "../types/builtin-objects.ts";
 import { nullObject } from "../types/collections.ts";
 import { dirent, formData, reduced, serialized } from "../types/custom.ts";
-import { error, isLegacyError, isPlainError, isUnknownError } from "../types/error.ts";
+import { error, isLegacyError, isPlainError, isUnknownError, losesJson } from "../types/error.ts";
 import { instance } from "../types/instance.ts";
 import { named } from "../types/named.ts";
 import { hasAccessors } from "../types/property.ts";
 import { sharedBuffer } from "../types/views.ts";
 import { codeSupport } from "./by-code.ts";
 import { baseTypeOf, isPrototypeOfType, typeByPrototype } from "./by-prototype.ts";
-import { hasExtras, isArrayPrototype, isClasslessArray } from "./extras.ts";
-import { hasPrivateState, uncopiedStateReason, unregistrableReason } from "./private-state.ts";
+import { accessorsOf, hasExtras, isArrayPrototype, isClasslessArray } from "./extras.ts";
+import { copyReason } from "./instance-checks.ts";
+import { ownDisposalReason } from "./outside-state.ts";
+import { hasPrivateState, privateStateReason, unregistrableReason } from "./private-state.ts";
 import { withExtras } from "./with-extras.ts";
 
 /** Whether an array has no subclass and no named properties, and is extensible. */
-export function isPlainArray(array: readonly unknown[]): boolean {
-  return isArrayPrototype(Object.getPrototypeOf(array)) && isOrdinaryArray(array);
+export function isPlainArray(array: readonly unknown[], summary?: number): boolean {
+  return isArrayPrototype(Object.getPrototypeOf(array)) && isOrdinaryArray(array, summary);
 }
 
 /** Whether an object that inherits from `Object.prototype` can be written as a plain MessagePack map. */
@@ -48,9 +48,6 @@ export function isPlain(value: object, prototype: object | null, { code }: TypeO
   return prototype === Object.prototype && isPlainObject(value) && !(code && hasAccessors(value));
 }
 
-/** The prototypes of which an instance has been checked for losses. */
-export const checkedPrototypes: WeakSet<object> = new WeakSet();
-
 /**
  * Selects an object's extension type. Returns null for a plain array or object, which the encoder writes directly.
  *
@@ -61,7 +58,6 @@ export function typeOf(value: object, prototype: object | null, allowed: TypeOpt
   if (prototype !== null) {
     const type = typeByPrototype.get(prototype);
     if (type?.isBare?.(value) === true && !isSerialized(prototype)) return type;
-    if (prototype !== Object.prototype && !checkedPrototypes.has(prototype)) allowed.suspects.set(prototype, value);
   }
   if (allowed.repairs?.copies.has(value)) return withExtras;
   const custom = customOf(value);
@@ -74,10 +70,13 @@ export function typeOf(value: object, prototype: object | null, allowed: TypeOpt
   if (misplaced !== null) throw new UnsupportedValue(misplaced);
   if (native === "Dirent" && isDirentClass(constructorOf(value))) return dirent;
   if (native === "FormData" && constructorOf(value)?.name === native) return formData;
+  if (base !== null && base !== (instance as unknown) && losesJson(value, allowed))
+    throw new UnsupportedValue(LOST_JSON);
   checkClass(value, prototype, base, native, allowed);
   if (base !== null && constantOf(value, prototype) !== undefined)
     return isNamedConstant(value, allowed) ? (named as unknown as Leaf) : withExtras;
   if (!hasExtras(value, base, allowed)) return base;
+  checkMethods(value, base, allowed);
   if (base !== (sharedBuffer as unknown)) return withExtras;
   // Accept a SharedArrayBuffer that is merely frozen or sealed, although the message can't record that.
   if (Reflect.ownKeys(value).length === 0 && isOwnPrototype(value, prototype as object, base)) return base;
@@ -121,7 +120,7 @@ function mayHaveLostPrototype(value: object, base: Leaf | Composite | null, nati
   return base === (nullObject as unknown) || (base === (instance as unknown) && native === null);
 }
 
-/** Throws unless the decoder will be able to restore the object's class. */
+/** Throws unless the decoder will be able to restore the object's class, and the copy will work. */
 function checkClass(
   value: object,
   prototype: object | null,
@@ -135,27 +134,32 @@ function checkClass(
   if (isPlain || (isKnown && isUnknownError(value))) allowed.automatic.noteOptional();
   if (isPlain) return;
   const ctor = constructorOf(value);
-  const isRestorable = ctor !== undefined && (allowed.code || nameOf(ctor) !== undefined);
   // Check private state first, because advising the user to register such a class would not help.
   if (ctor !== undefined && hasPrivateState(ctor)) {
     if (isNamedConstant(value, allowed)) return;
-    throw new UnsupportedValue(`${PRIVATE_STATE}; ${rebuildAdvice(value)}`);
+    throw new UnsupportedValue(privateStateReason(value));
   }
-  if (isRestorable && native === null) return;
-  const exported = native === null && prototype !== null ? allowed.automatic.classOf(prototype, ctor) : undefined;
-  if (exported === undefined)
+  const isRegistered = ctor !== undefined && nameOf(ctor) !== undefined;
+  let type = isRegistered || allowed.code ? ctor : undefined;
+  if (type === undefined && native === null && prototype !== null) type = allowed.automatic.classOf(prototype, ctor);
+  if (type === undefined || native !== null)
     throw new UnsupportedValue(objectReason(value, isKnown, unregistrableReason, allowed.automatic.reason(ctor)));
-  if (copyable.has(exported)) return;
-  // A registered class gets only a warning for this, because its owner has vouched for it.
-  const reason = hasPrivateState(exported)
-    ? `${PRIVATE_STATE}; ${rebuildAdvice(value)}`
-    : attempt(() => uncopiedStateReason(value, exported));
-  if (reason) throw new UnsupportedValue(reason);
-  copyable.add(exported);
+  const reason = copyReason(value, type, isRegistered, allowed.code);
+  if (reason !== null && !isNamedConstant(value, allowed)) throw new UnsupportedValue(reason);
 }
 
-/** The classes with an automatic name of which an instance has been accepted. */
-const copyable = new WeakSet<Callable>();
+/** An object can take its own methods along, by name or as code, but not everything that they need. */
+function checkMethods(value: object, base: Leaf | Composite | null, allowed: TypeOptions): void {
+  const disposal = base === null || base === (nullObject as unknown) ? ownDisposalReason(value) : null;
+  if (disposal !== null) throw new UnsupportedValue(disposal);
+  const stale = accessorsOf(value, base, allowed).stale[0];
+  if (stale !== undefined) throw new UnsupportedValue(staleReason(stale));
+}
+
+const staleReason = (key: string | symbol): string =>
+  `its accessor ${String(key)} uses variables that can't be sent, so it would not follow the changes that its methods make; capture() them, write globalThis.name for a global, or keep that state in properties of \`this\``;
+
+const LOST_JSON = "a copy would lack its toJSON, and show what that hides; register() its class on both sides";
 
 /** Whether `prototype` belongs to the built-in class itself (Map, Array, etc.) rather than to a subclass. */
 function isOwnPrototype(value: object, prototype: object, base: Leaf | Composite | null): boolean {
@@ -172,5 +176,3 @@ function inheritsFromArray(value: object): boolean {
 
 const SHARED =
   "its memory is shared, but not its properties or class; remove these, or encode a copy of its bytes: .slice()";
-
-const PRIVATE_STATE = "its class has #private fields or accessors, which the encoder cannot read";

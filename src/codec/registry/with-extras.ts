@@ -16,7 +16,8 @@ import {
   isOpaqueClass,
   OPAQUE_CLASS,
 } from "./extras.ts";
-import { applyClassHint, CONSTANT_HINT, hintsOf, isHintKey } from "./hints.ts";
+import { forbidChanges } from "./freeze.ts";
+import { applyClassHint, applyConcealedHint, CLASS_HINT, CONSTANT_HINT, hintsOf, isHintKey } from "./hints.ts";
 import { applyConstantHint } from "./own-constants.ts";
 
 const EXTENSIBLE = 0;
@@ -122,7 +123,8 @@ export const withExtras: Composite = {
       const bits = flags.charCodeAt(i) - 0x30;
       if (isHint(fields, FIRST_KEY + 1 + i * 2)) {
         if (key === CONSTANT_HINT) constant = value as string;
-        else lacksClass ||= type === null && !applyClassHint(object, value as string, decoder);
+        else if (key === CLASS_HINT) lacksClass ||= type === null && !applyClassHint(object, value as string, decoder);
+        else if (!lacksClass && "toJSON" in object) applyConcealedHint(object, value as string);
         // The value may be on its way to a reader that has the class.
         const isKept = lacksClass && (decoder.options?.automaticNames === true || decoder.options?.unknown === "keep");
         if (!isKept || isRefusedHint(fields, FIRST_KEY + 1 + i * 2, decoder)) continue;
@@ -135,6 +137,8 @@ export const withExtras: Composite = {
       if (key === CAPTURE_REJECTIONS) restoreEmitter(object, value === true);
       else if (!define(object, key, accessors?.includes(key) ? NONE : value, bits)) return false;
     }
+    // It will be too late for this when the shared value is frozen.
+    if (level !== EXTENSIBLE && decoder.views?.isShared) forbidChanges(object);
     if (!setIntegrityLevel(object, level)) return false;
     return constant === undefined || applyConstantHint(object, constant, decoder);
   },

@@ -1,5 +1,8 @@
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
+import { MAX_KEYS } from "../jit/code.ts";
+import type { RecordWriter, Site } from "../jit/record-writer.ts";
 import type { BackReferenceWriter } from "../tables/back-reference-writer.ts";
+import { MEMBER_MISSES } from "../tables/string-table.ts";
 import * as c from "../wire/constants.ts";
 import { definesShape, sizeOfKeys } from "./keys.ts";
 import { borrowShapeCache, returnShapeCache, type ShapeCache, type WrittenShape } from "./shape-cache.ts";
@@ -22,8 +25,10 @@ function nextKind(): number {
 
 /** The encoder's table of shapes, for one message at a time. */
 export class WrittenShapes {
-  /** Null until the message is long enough to record a shape. */
+  /** Null until the message has an object. */
   private cache: ShapeCache | null = null;
+  /** Whether the message is long enough to have recorded a shape. */
+  private isRecording = false;
   /** Number of definitions so far. */
   private defined = 0;
   /** The ordinal of the message's first definition. */
@@ -31,14 +36,25 @@ export class WrittenShapes {
   private slots: WrittenShape[] = [];
   private longReferences = 0;
 
-  /** Whether the message records its shapes, so that most objects are written without their keys. */
-  get isRecording(): boolean {
-    return this.cache !== null;
+  get rootSite(): Site {
+    return (this.cache ?? this.borrow()).rootSite;
+  }
+
+  get listSite(): Site {
+    return (this.cache ?? this.borrow()).listSite;
   }
 
   /** Returns the shape for `writeReference` and `define`, or null if it is new. */
   find(keys: readonly string[], kind: number): WrittenShape | null {
-    return this.cache === null || !definesShape(keys.length) ? null : this.cache.find(keys, kind);
+    if (!definesShape(keys.length)) return null;
+    const cache = this.cache ?? this.borrow();
+    if (this.isRecording) return cache.find(keys, kind);
+    return kind === PLAIN && keys.length <= MAX_KEYS ? cache.guess(keys, kind) : null;
+  }
+
+  /** See `ShapeCache.countUse`. */
+  countUse(shape: WrittenShape): RecordWriter | null {
+    return this.cache!.countUse(shape);
   }
 
   /** Writes a reference to a shape. Returns -1 if the object must be written with its keys instead. */
@@ -60,8 +76,9 @@ export class WrittenShapes {
     this.defined++;
   }
 
-  clear(): void {
-    if (this.cache !== null) this.release(this.cache);
+  /** Ends a message that had this many `objects`. */
+  clear(objects: number): void {
+    if (this.cache !== null) this.release(this.cache, objects);
     this.defined = 0;
   }
 
@@ -70,24 +87,30 @@ export class WrittenShapes {
     return this.start + Math.max(this.defined - c.SHAPE_NUMBERS, 0);
   }
 
-  private record(keys: readonly string[], kind: number, found: WrittenShape | null): void {
-    if (this.cache === null) {
-      this.cache = borrowShapeCache();
-      this.start = this.cache.nextOrdinal;
-    }
-    const shape = found === null || found.isEvicted ? this.cache.add(keys, kind, this.oldest) : found;
-    if (shape === null) return;
-    shape.ordinal = this.start + this.defined;
-    shape.uses = 0;
+  private borrow(): ShapeCache {
+    this.cache = borrowShapeCache();
+    this.start = this.cache.nextOrdinal;
+    return this.cache;
   }
 
-  private release(cache: ShapeCache): void {
-    for (const shape of this.slots) shape.slot = -1;
-    cache.nextOrdinal = this.start + this.defined;
+  private record(keys: readonly string[], kind: number, found: WrittenShape | null): void {
+    const cache = this.cache ?? this.borrow();
+    this.isRecording = true;
+    const shape = found === null || found.isEvicted ? cache.add(keys, kind, this.oldest) : found;
+    if (shape !== null) shape.ordinal = this.start + this.defined;
+  }
+
+  private release(cache: ShapeCache, objects: number): void {
+    if (this.isRecording) {
+      for (const shape of this.slots) shape.slot = -1;
+      cache.nextOrdinal = this.start + this.defined;
+      this.isRecording = false;
+      this.slots = [];
+      this.longReferences = 0;
+    }
+    cache.endMessage(objects);
     returnShapeCache(cache);
     this.cache = null;
-    this.slots = [];
-    this.longReferences = 0;
   }
 
   private writeLongReference(output: BackReferenceWriter, shape: WrittenShape, p: number): number {
@@ -98,6 +121,7 @@ export class WrittenShapes {
     else output.minFixint++;
     this.slots[slot] = shape;
     shape.slot = slot;
+    for (let k = 0; k < shape.keys.length; k++) shape.credits[k] = MEMBER_MISSES;
     return output.writeUint((shape.ordinal - this.start) % c.SHAPE_NUMBERS, output.writeByte(c.SHAPE, p));
   }
 }

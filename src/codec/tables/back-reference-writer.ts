@@ -8,7 +8,13 @@ import { MIN_FIXINT } from "../wire/output.ts";
 import { ReusableOutput } from "../wire/reusable-output.ts";
 import { Memo } from "./memo.ts";
 import type { Layout } from "./pending-list.ts";
-import { borrowStringTable, FirstStrings, returnStringTable, type StringTable } from "./string-table.ts";
+import {
+  borrowStringTable,
+  memberCreditAfter,
+  memberCreditInPause,
+  returnStringTable,
+  type StringTable,
+} from "./string-table.ts";
 
 /** A message stays plain MessagePack until shapes and repeated strings would have saved this many bytes. */
 const MIN_SAVED_BYTES = 64;
@@ -18,6 +24,8 @@ const MIN_REPEATED_LENGTH = 4;
 const SHORT_BYTES = 512;
 /** A string is recorded if `offset + length * LENGTH_WEIGHT >= 2 * SHORT_BYTES`, because long strings save more. */
 const LENGTH_WEIGHT = 8;
+/** Longer strings are looked up whatever their property's credit, because a missed repeat would cost many bytes. */
+const MAX_SKIPPED_LENGTH = 31;
 
 /**
  * Maps store refs to indexes in a table that the caller maintains.
@@ -72,9 +80,7 @@ export abstract class BackReferenceWriter extends ReusableOutput {
   /** The bytes that format 2 would have saved so far. */
   private forgoneBytes = 0;
   private stringCount = 0;
-  /** Null until this encoder looks up a string. */
-  private firstStrings: FirstStrings | null = null;
-  /** Null until `firstStrings` no longer suffices for the message. */
+  /** Null until the message looks up a string. */
   private strings: StringTable | null = null;
   protected referenceEncoder: ReferenceEncoder | null = null;
   /** Back-reference numbers of objects whose creation arguments are being written. Referring to one is an error. */
@@ -112,7 +118,6 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     this.referenceMemo.clear();
     this.usedRanges.clear();
     this.rewrites.clear();
-    this.firstStrings?.clear();
     if (this.strings === null) return;
     returnStringTable(this.strings);
     this.strings = null;
@@ -170,37 +175,37 @@ export abstract class BackReferenceWriter extends ReusableOutput {
 
   /** @internal Writes a string that is a value, or a reference to an equal one. `writeString` is for keys and names. */
   writeText(text: string, p: number): number {
-    if (this.mayRepeat(text.length, p)) {
-      if (this.strings === null) return this.writeFirstText(text, p);
-      const number = this.numberOf(text, this.strings);
-      if (number >= 0) return this.writeIndexExt(c.EXT_REPEATED_STRING, number, p);
+    const number = this.mayRepeat(text.length, p) ? this.numberOf(text) : -1;
+    return number < 0 ? this.writeFullText(text, p) : this.writeIndexExt(c.EXT_REPEATED_STRING, number, p);
+  }
+
+  /**
+   * @internal Like `writeText`, for the property `index` of a shaped object. Most properties never repeat their short
+   * strings, so each has a credit that pauses its lookups after a few misses.
+   */
+  writeMember(text: string, p: number, credits: number[], index: number): number {
+    const { length } = text;
+    if (this.mayRepeat(length, p)) {
+      const credit = credits[index]!;
+      if (credit < 0 && length <= MAX_SKIPPED_LENGTH) {
+        credits[index] = memberCreditInPause(credit);
+      } else {
+        const number = this.numberOf(text);
+        credits[index] = memberCreditAfter(credit, length, number >= 0);
+        if (number >= 0) return this.writeIndexExt(c.EXT_REPEATED_STRING, number, p);
+      }
     }
-    this.stringCount++;
-    return this.writeString(text, p);
+    return this.writeFullText(text, p);
   }
 
   private mayRepeat(length: number, p: number): boolean {
     return length >= MIN_REPEATED_LENGTH && p + length * LENGTH_WEIGHT >= this.shortUntil * 2 && this.format === 2;
   }
 
-  private writeFirstText(text: string, p: number): number {
-    this.firstStrings ??= new FirstStrings();
-    // The output must not grow, or fail, for a string that turns out to be a repeat.
-    if (this.firstStrings.accepts(text) && p + 5 + text.length * 3 <= this.capacity) {
-      const end = this.writeString(text, p);
-      if (this.firstStrings.add(text, this.stringCount, this.view, p, end)) {
-        this.stringCount++;
-        return end;
-      }
-    }
-    this.strings = borrowStringTable();
-    this.firstStrings.copyTo(this.strings);
-    return this.writeText(text, p);
-  }
-
   /** Returns the number of an earlier string that may stand for `text`, or -1. */
-  private numberOf(text: string, strings: StringTable): number {
-    const number = strings.add(text, this.stringCount);
+  private numberOf(text: string): number {
+    this.strings ??= borrowStringTable();
+    const number = this.strings.add(text, this.stringCount);
     return number >= 0 && this.allowsFormat2(text.length - 2) ? number : -1;
   }
 

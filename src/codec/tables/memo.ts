@@ -1,10 +1,23 @@
+import {
+  addIfNew,
+  createObjectFilter,
+  createObjectSet,
+  type ObjectFilter,
+  type ObjectSet,
+} from "../../runtime/values/object-set.ts";
 import { MAX_HASHED } from "../../runtime/values/object-size.ts";
 import { EncodeError } from "../wire/errors.ts";
 import { type Layout, PendingList } from "./pending-list.ts";
 
-/** Up to this many objects, the memo scans an array instead of hashing. */
-const MAX_LINEAR_SCAN = 32;
-/** Scans allowed in stage 2 before stage 3 begins. Hashing an object costs as much as a few hundred comparisons. */
+/** Up to this many objects, the memo scans an array instead of hashing. `indexOf` compares several at a time. */
+const MAX_LINEAR_SCAN = 128;
+/** The same if a filter saves most scans. */
+const MAX_FILTERED_SCAN = 1536;
+/** The same after a message that has exceeded its limit, because the scans were then in vain. */
+const SHORT_LINEAR_SCAN = 16;
+/** A scan this short, as for a class or a shared default, does not count towards `MAX_SCANS`. */
+const FREE_COMPARISONS = 32;
+/** Scans for repeats allowed before stage 3 begins. Hashing an object costs as much as a hundred comparisons. */
 const MAX_SCANS = 32;
 /** Maximum number of pending lists. Beyond it they are hashed, because each lookup goes through all of them. */
 const MAX_PENDING = 16;
@@ -19,8 +32,8 @@ const TOO_MANY =
  *
  * Hashing is the largest cost of encoding an object, so the memo does as little of it as the message allows:
  *
- * 1. The first few objects are only scanned.
- * 2. Then a WeakSet answers whether an object is new. It is 40% cheaper than any table that also holds the numbers, and
+ * 1. The first few objects are only scanned. Where the runtime has a filter, it proves most of them new without a scan.
+ * 2. Then a set answers whether an object is new. It is cheaper than any table that also holds the numbers, and
  *    the number of a rare repeat is found by a scan.
  * 3. If there are many repeats, a Map replaces it.
  *
@@ -35,13 +48,33 @@ export class Memo {
   private objects: (object | null)[] = [];
   private numbers: number[] = [];
   private stored = 0;
-  private seen: WeakSet<object> | null = null;
+  private scanLimit = MAX_LINEAR_SCAN;
+  /** Holds the objects of stage 1. Created after the first message that is long enough to gain from it. */
+  private filter: ObjectFilter | null = null;
+  private seen: ObjectSet | null = null;
   private scansLeft = MAX_SCANS;
   private table: Map<object, number> | null = null;
   private pending: PendingList[] | null = null;
 
-  /** Returns the object's number if it was added before; otherwise adds it and returns -1. */
-  add(object: object): number {
+  /** Returns the object's number if it was added before; otherwise adds it and returns -1. See `summaryOf`. */
+  add(object: object, summary?: number): number {
+    const { objects, stored, seen, filter } = this;
+    if (this.pending !== null || this.table !== null || stored === MAX_HASHED) return this.findOrStore(object);
+    if (seen !== null && !addIfNew(seen, object)) return this.numberAt(objects.indexOf(object));
+    // The object itself ends the scan, before the empty slots of earlier messages.
+    objects[stored] = object;
+    const isNew = seen !== null || filter?.add(object, summary) === true || stored === 0;
+    const index = isNew ? stored : objects.indexOf(object);
+    if (index < stored) {
+      objects[stored] = null;
+      return this.numberAt(index);
+    }
+    this.numbers[this.stored++] = this.count++;
+    if (seen === null && stored === this.scanLimit) this.startStage2();
+    return -1;
+  }
+
+  private findOrStore(object: object): number {
     const number = this.find(object);
     if (number < 0) this.store(object, this.count++);
     return number;
@@ -85,11 +118,20 @@ export class Memo {
   clear(): void {
     if (this.count === 0) return;
     if (this.history !== null) this.addTo(this.history);
+    this.adaptTo(this.table?.size ?? this.stored);
     this.clearStored();
     // Allocating a new table is cheaper than clearing this one, which would have to grow again anyway.
     this.table = this.pending = null;
     this.count = 0;
     this.scansLeft = MAX_SCANS;
+  }
+
+  /** Prepares stage 1 for a message like the last one, which has stored this many objects. */
+  private adaptTo(stored: number): void {
+    if (stored > SHORT_LINEAR_SCAN) this.filter ??= createObjectFilter();
+    this.filter?.clear();
+    const limit = this.filter === null ? MAX_LINEAR_SCAN : MAX_FILTERED_SCAN;
+    this.scanLimit = stored > limit ? SHORT_LINEAR_SCAN : limit;
   }
 
   private addTo(set: Set<object>): void {
@@ -98,18 +140,19 @@ export class Memo {
   }
 
   private findStored(object: object): number {
-    const { seen, table, objects } = this;
-    if (seen !== null) return seen.has(object) ? this.numberOfSeen(object) : -1;
+    if (this.seen === null && this.stored > MAX_LINEAR_SCAN) this.startStage2();
+    const { seen, table, objects, stored } = this;
     if (table !== null) return table.get(object) ?? -1;
-    for (let i = this.stored - 1; i >= 0; i--) if (objects[i] === object) return this.numbers[i]!;
+    if (seen !== null) return seen.has(object) ? this.numberAt(objects.indexOf(object)) : -1;
+    for (let i = stored - 1; i >= 0; i--) if (objects[i] === object) return this.numberAt(i, stored - i);
     return -1;
   }
 
-  private numberOfSeen(object: object): number {
-    const index = this.objects.indexOf(object);
-    // An object near the start, such as a class or a shared default, is found at no cost.
-    if (index < MAX_LINEAR_SCAN || this.scansLeft-- > 0) return this.numbers[index]!;
-    return this.useTable().get(object)!;
+  /** Returns the number of the stored object at `index`, which has taken this many comparisons to find. */
+  private numberAt(index: number, comparisons = index): number {
+    const number = this.numbers[index]!;
+    if (comparisons >= FREE_COMPARISONS && this.scansLeft-- === 0) this.useTable();
+    return number;
   }
 
   /** Enters stage 3. */
@@ -143,11 +186,12 @@ export class Memo {
     this.objects[index] = object;
     this.numbers[index] = number;
     if (this.seen !== null) this.seen.add(object);
-    else if (index === MAX_LINEAR_SCAN) this.startStage2();
+    else if (index >= Math.min(this.scanLimit, FREE_COMPARISONS)) this.startStage2();
+    else this.filter?.add(object);
   }
 
   private startStage2(): void {
-    const seen = new WeakSet<object>();
+    const seen = createObjectSet();
     for (let i = 0; i < this.stored; i++) seen.add(this.objects[i]!);
     this.seen = seen;
   }

@@ -18,22 +18,44 @@ const PAUSED_LOOKUPS = 512;
 const RETRIED_MISSES = 32;
 
 /**
+ * The same limits for the strings of one property; see `writeMember`. A dozen lookups almost certainly find a repeat
+ * among 25 values. A reference to a tiny string saves little, so its miss counts several times.
+ */
+export const MEMBER_MISSES = 12;
+const TINY_LENGTH = 9;
+const TINY_MISS = 3;
+const PAUSED_MEMBERS = 12;
+const RETRIED_MEMBERS = 1;
+
+/** Returns a property's credit after the lookup of a string of this length. It counts like `StringTable.credits`. */
+export function memberCreditAfter(credit: number, length: number, isHit: boolean): number {
+  if (isHit) return credit < TOLERATED_MISSES ? credit + MEMBER_MISSES : credit;
+  const left = credit - (length <= TINY_LENGTH ? TINY_MISS : 1);
+  return left < 0 ? -PAUSED_MEMBERS : left;
+}
+
+export function memberCreditInPause(credit: number): number {
+  return credit === -1 ? RETRIED_MEMBERS : credit + 1;
+}
+
+/**
  * Finds the repeated strings of a message.
  *
- * A string takes a slot by a hash of four characters, which is three times cheaper than a Map. Only strings whose slots
- * are taken go into a Map. Lookups pause while too few strings repeat. That is decided for each class of lengths, because
- * a message often has both short labels that repeat and long texts that don't.
+ * A string takes a slot by a hash of six characters, which is three times cheaper than a Map. Only strings whose
+ * slots are taken go into a Map. Lookups pause while too few strings repeat. That is decided for each class of lengths,
+ * because a message often has both short labels that repeat and long texts that don't.
  */
 export class StringTable {
   /** How many times the string numbers have wrapped around. */
   private round = 0;
-  /** By slot: the hash, or 0 if it is free; the string; and its number. */
-  private readonly hashes = new Int32Array(SLOTS);
-  private readonly strings: string[] = new Array(SLOTS).fill("");
-  private readonly numbers = new Uint16Array(SLOTS);
-  /** The first `taken` elements are the slots in use. */
-  private readonly takenSlots = new Uint16Array(SLOTS);
-  private taken = 0;
+  /** By slot: its entry, or 0 if it is free. Entries are consecutive, so a short message touches little memory. */
+  private readonly slots = new Uint16Array(SLOTS);
+  /** By entry, from 1 to `entries`: the hash, the string, its number and its slot. */
+  private readonly hashes = new Int32Array(SLOTS + 1);
+  private readonly strings: string[] = new Array(SLOTS + 1).fill("");
+  private readonly numbers = new Uint16Array(SLOTS + 1);
+  private readonly takenSlots = new Uint16Array(SLOTS + 1);
+  private entries = 0;
   private others: Map<string, number> | null = null;
   /** By `Math.clz32(length)`: the misses left until a pause or, if negative, the lookups left to skip. */
   private readonly credits = new Int32Array(32).fill(TOLERATED_MISSES);
@@ -43,13 +65,16 @@ export class StringTable {
   /** Returns the number of an equal string, or -1 if `text` must be written. `count` strings precede it. */
   add(text: string, count: number): number {
     const { credits } = this;
-    const lengthClass = Math.clz32(text.length);
+    const { length } = text;
+    const lengthClass = Math.clz32(length);
     const credit = credits[lengthClass]!;
     if (credit < 0) {
       credits[lengthClass] = credit === -1 ? RETRIED_MISSES : credit + 1;
       return -1;
     }
-    const number = this.lookUp(text, count);
+    if (length > MAX_LENGTH) return -1;
+    if (count >>> NUMBER_BITS !== this.round) this.forget(count >>> NUMBER_BITS);
+    const number = this.refer(this.lookUp(text, count), length);
     credits[lengthClass] = creditAfter(credit, number >= 0);
     return number;
   }
@@ -57,28 +82,28 @@ export class StringTable {
   /** Releases the strings. */
   clear(): void {
     this.forget(0);
-    for (let i = 0; i < this.credits.length; i++) this.credits[i] = TOLERATED_MISSES;
+    for (let i = Math.clz32(MAX_LENGTH); i < this.credits.length; i++) this.credits[i] = TOLERATED_MISSES;
     this.allowance = 0;
   }
 
   /** Returns the number of an equal string, or stores `text` under the number that `count` gives it and returns -1. */
   private lookUp(text: string, count: number): number {
-    const { length } = text;
-    if (length > MAX_LENGTH) return -1;
-    if (count >>> NUMBER_BITS !== this.round) this.forget(count >>> NUMBER_BITS);
-    const hash = Math.imul(hashStart(text, length) ^ hashEnd(text, length), 0x9e3779b1) | 1;
+    const hash = Math.imul(hashStart(text, text.length) ^ hashEnd(text, text.length), 0x9e3779b1);
     let slot = hash >>> (32 - SLOT_BITS);
     for (const end = slot + PROBES; slot < end; slot++) {
-      const known = this.hashes[slot];
-      if (known === hash && this.strings[slot] === text) return this.refer(this.numbers[slot]!, length);
-      if (known !== 0) continue;
-      this.hashes[slot] = hash;
-      this.strings[slot] = text;
-      this.numbers[slot] = count;
-      this.takenSlots[this.taken++] = slot;
-      return this.refer(-1, length);
+      let entry = this.slots[slot]!;
+      if (entry === 0) {
+        entry = ++this.entries;
+        this.slots[slot] = entry;
+        this.hashes[entry] = hash;
+        this.strings[entry] = text;
+        this.numbers[entry] = count;
+        this.takenSlots[entry] = slot;
+        return -1;
+      }
+      if (this.hashes[entry] === hash && this.strings[entry] === text) return this.numbers[entry]!;
     }
-    return this.refer(this.lookUpOther(text, count % STRING_NUMBERS), length);
+    return this.lookUpOther(text, count % STRING_NUMBERS);
   }
 
   /** Returns `number`, or -1 if the string must be written after all. Keeps `allowance` up to date. */
@@ -106,12 +131,12 @@ export class StringTable {
 
   /** Empties the table, which is necessary when the numbers wrap around. */
   private forget(round: number): void {
-    for (let i = this.taken - 1; i >= 0; i--) {
-      const slot = this.takenSlots[i]!;
-      this.hashes[slot] = 0;
-      this.strings[slot] = "";
+    const { slots, takenSlots, strings } = this;
+    for (let entry = this.entries; entry > 0; entry--) {
+      slots[takenSlots[entry]!] = 0;
+      strings[entry] = "";
     }
-    this.taken = 0;
+    this.entries = 0;
     this.others = null;
     this.round = round;
   }
@@ -122,14 +147,17 @@ function creditAfter(credit: number, isHit: boolean): number {
   return credit === 0 ? -PAUSED_LOOKUPS : credit - 1;
 }
 
-// The hash covers the length and four characters. It is in two parts, which are small enough for inlining.
+// The hash covers the length and six characters. It is in two parts, which are small enough for inlining.
 
 function hashStart(text: string, length: number): number {
-  return length ^ (text.charCodeAt(1) << 4) ^ (text.charCodeAt(length >> 1) << 11);
+  return Math.imul(
+    length ^ (text.charCodeAt(1) << 8) ^ (text.charCodeAt(3) << 16) ^ (text.charCodeAt(length >> 2) << 24),
+    0x85ebca6b,
+  );
 }
 
 function hashEnd(text: string, length: number): number {
-  return (text.charCodeAt(length - 2) << 18) ^ (text.charCodeAt(length - 1) << 25);
+  return text.charCodeAt(length >> 1) ^ (text.charCodeAt(length - 2) << 8) ^ (text.charCodeAt(length - 1) << 16);
 }
 
 /** A table that no encoder is using. It has 64 KB, which is too much to allocate for each encoder. */
@@ -144,45 +172,4 @@ export function borrowStringTable(): StringTable {
 export function returnStringTable(table: StringTable): void {
   table.clear();
   spare = table;
-}
-
-const MAX_FIRST_STRINGS = 16;
-/** Limits the wasted work: `FirstStrings` can tell that a string is a repeat only after it has been written. */
-const MAX_FIRST_LENGTH = 1024;
-
-/**
- * Holds a message's first strings while hashes of their written bytes prove them distinct. A small message then needs
- * no `StringTable`, which is slow for decoded strings: they are slices, and reading a character of one copies it.
- */
-export class FirstStrings {
-  private count = 0;
-  private readonly hashes = new Int32Array(MAX_FIRST_STRINGS);
-  private readonly strings: string[] = new Array(MAX_FIRST_STRINGS).fill("");
-  /** For each string, how many precede it in the message. */
-  private readonly positions = new Uint32Array(MAX_FIRST_STRINGS);
-
-  accepts(text: string): boolean {
-    return this.count < MAX_FIRST_STRINGS && text.length <= MAX_FIRST_LENGTH;
-  }
-
-  /** Adds a string that takes at least four bytes, from `p` to `end`. Returns false instead if it may be a repeat. */
-  add(text: string, position: number, view: DataView, p: number, end: number): boolean {
-    const { count, hashes } = this;
-    const middle = view.getInt32(p + ((end - p - 4) >> 1), true);
-    const hash = Math.imul(middle, 0x9e3779b1) ^ view.getInt32(end - 4, true) ^ (end - p);
-    for (let i = 0; i < count; i++) if (hashes[i] === hash) return false;
-    hashes[count] = hash;
-    this.strings[count] = text;
-    this.positions[count] = position;
-    this.count++;
-    return true;
-  }
-
-  copyTo(table: StringTable): void {
-    for (let i = 0; i < this.count; i++) table.add(this.strings[i]!, this.positions[i]!);
-  }
-
-  clear(): void {
-    while (this.count > 0) this.strings[--this.count] = "";
-  }
 }

@@ -12,7 +12,7 @@ import {
 } from "../../runtime/values/builtin-size.ts";
 import { hasIndexes } from "../../runtime/values/index-keys.ts";
 import { nativeClassOf } from "../../runtime/values/native-class.ts";
-import { shallowSizeOf } from "../../runtime/values/object-size.ts";
+import { hasNoExtraKeys, shallowSizeOf } from "../../runtime/values/object-size.ts";
 import { getterOf } from "../classes/intrinsics.ts";
 import { ownConstructor, prototypeReason } from "../classes/unsupported-reasons.ts";
 import type { Composite, Leaf } from "../extension.ts";
@@ -21,7 +21,7 @@ import { boxed } from "./boxed.ts";
 import { map, set } from "./collections.ts";
 import { date } from "./date.ts";
 import { domException, error } from "./error.ts";
-import { hasNoExtraKeys, indexCount } from "./property.ts";
+import { indexCount } from "./property.ts";
 import { regexp } from "./regexp.ts";
 import { isZonedDateTime, temporal } from "./temporal.ts";
 import { arrayBuffer, sharedBuffer, view } from "./views.ts";
@@ -71,7 +71,7 @@ export function isOrdinaryObject(object: object, keys: readonly string[]): boole
 
 /** A faster `isOrdinaryObject`, which skips the slow check for built-ins if a similar object has passed it. */
 export function isOrdinaryMember(object: object, keys: readonly string[], bytes = shallowSizeOf(object)): boolean {
-  if (!hasNoExtraKeys(object, keys.length)) return false;
+  if (!hasNoExtraKeys(object, keys.length, bytes)) return false;
   return keys.length === 0 ? isEmptyObject(object) : isNotBuiltin(bytes, keys) || isOrdinaryWide(object, keys, bytes);
 }
 
@@ -92,12 +92,11 @@ export function ordinaryEntries(object: object, bytes: number): { keys: string[]
 export const BUILTIN = -1;
 
 /**
- * Checks that an object with these own keys (at least one) is plain. Returns `BUILTIN` if not, otherwise its estimated
- * size. The caller can skip the check for objects with the same keys and size; a built-in matches those only by rare
+ * Checks that an object with these own keys (at least one) is plain. Returns `BUILTIN` if not, otherwise `bytes`, its
+ * estimated size. The caller can skip the check for objects with the same keys and size; a built-in matches those only by rare
  * coincidence. Returns NaN instead of the size if skipping would be unsafe.
  */
-export function ordinarySize(object: object, keys: readonly string[]): number {
-  const bytes = shallowSizeOf(object);
+export function ordinarySize(object: object, keys: readonly string[], bytes: number): number {
   if (!isNotBuiltin(bytes, keys) && !isOrdinaryWide(object, keys, bytes)) return BUILTIN;
   return areSizesKnown && !hasIndexes(keys) ? bytes : Number.NaN;
 }

@@ -1,9 +1,10 @@
 import * as types from "node:util/types";
+import { hasNoExtraKeys } from "../../runtime/values/object-size.ts";
 import { engineClass, getterOf } from "../classes/intrinsics.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { entryStep, memberStep, valueStep } from "../wire/path.ts";
-import { hasNoExtraKeys, isEmptyAndExtensible, setProperty } from "./property.ts";
+import { isEmptyAndExtensible, setProperty } from "./property.ts";
 
 const mapPrototype = engineClass<MapConstructor>("Map").prototype;
 const setPrototype = engineClass<SetConstructor>("Set").prototype;

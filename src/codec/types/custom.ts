@@ -19,6 +19,7 @@ import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { REDUCE_FOR_STORE } from "../wire/parts.ts";
 import type { Step } from "../wire/path.ts";
+import { checkInheritedReducer, checkInheritedSerializer } from "./inherited-custom.ts";
 import { keepFields } from "./instance.ts";
 import { setProperty } from "./property.ts";
 
@@ -51,7 +52,7 @@ export function markForeign(object: object): object {
   return object;
 }
 
-function isOwnBuilder(build: Callable): boolean {
+export function isOwnBuilder(build: Callable): boolean {
   // Arrow tables are built by the application's library.
   return (
     engineClassName(build) !== undefined || /^plasmid-store\/(collections|tensor)$/.test(nameOf(build)?.module ?? "")
@@ -82,6 +83,7 @@ export const reduced: Composite = {
       throw new UnsupportedValue(`its reduce method returned ${problem}; return [build, args] or [build, args, state]`);
     const fields = result as readonly unknown[];
     checkBuilder(fields[0] as Callable, encoder);
+    checkInheritedReducer(value, fields[0] as Callable, fields[1] as unknown[], encoder);
     return fields[2] === undefined ? [fields[0], fields[1]] : fields;
   },
 
@@ -144,11 +146,13 @@ export const serialized: Composite = {
   isCustom: true,
   fieldsToCreate: 2,
 
-  fields(value) {
+  fields(value, encoder) {
     const custom = customOf(value);
     if (custom === null || custom === REDUCE) throw new UnsupportedValue("its class changed while it was encoded");
     const own = constructorOf(value);
     const type = own !== undefined && nameOf(own) !== undefined ? own : custom.type;
+    if (own !== custom.type && own !== undefined)
+      checkInheritedSerializer(value, own, custom, type as Callable, encoder);
     return [type, callUser("serialize", () => custom.serializer.serialize(value))];
   },
 

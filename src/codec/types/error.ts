@@ -157,6 +157,23 @@ export function isPlainError(value: object, { plainErrors }: TypeOptions): boole
   return isError(value) || isNative(ctor) || isLegacyError(value) || accepts(domName, value);
 }
 
+/** Whether an error may be replaced by a copy without the parts that can't be encoded. */
+export function mayBeCopied(value: unknown): value is Error {
+  return isUnknownError(value) || (isError(value) && hasOwnJson(value as Error) && customOf(value as Error) === null);
+}
+
+/** Whether a reader may get an error without its `toJSON`. A copy must then hide what that method hides. */
+export function losesJson(value: object, options: TypeOptions): boolean {
+  if (!options.plainErrors || !("toJSON" in value) || !(value instanceof EngineError || isError(value))) return false;
+  const toJSON: unknown = Reflect.get(value, "toJSON");
+  if (typeof toJSON !== "function" || toJSON === Reflect.get(EngineError.prototype, "toJSON")) return false;
+  return isPlainError(value, options) || (!options.code && mayBeCopied(value));
+}
+
+function hasOwnJson(error: Error): boolean {
+  return typeof Object.getOwnPropertyDescriptor(error, "toJSON")?.value === "function";
+}
+
 /** Returns the inherited `message`, `code` and `name`, which an error would lose if encoded as a built-in error. */
 function inheritedFields(value: Error & { readonly code?: unknown }, kind: string, namesErrors: boolean): unknown[] {
   const fields: unknown[] = [];

@@ -1,11 +1,12 @@
 import { portableKey } from "../../runtime/values/emitters.ts";
+import { hasNoExtraKeys } from "../../runtime/values/object-size.ts";
 import type { Callable } from "../classes/callable.ts";
 import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
 import { constructorOf, nativeAncestor } from "../classes/unsupported-reasons.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { memberStep, type Step } from "../wire/path.ts";
-import { hasNoExtraKeys, setProperty } from "./property.ts";
+import { setProperty } from "./property.ts";
 
 const step: Step = (index, key) => (index === 1 ? ".constructor" : memberStep(index, key));
 

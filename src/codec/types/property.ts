@@ -98,11 +98,6 @@ export function isIndex(key: string | symbol | undefined): boolean {
   return String(Number(key) >>> 0) === key && key !== "4294967295";
 }
 
-/** Whether an object with `count` enumerable string keys has no other keys and is extensible. */
-export function hasNoExtraKeys(object: object, count: number): boolean {
-  return ownKeyCount(object) === count && Object.isExtensible(object);
-}
-
 /** Whether an object has own getters or setters. Those of a Proxy's target are not what its readers see. */
 export function hasAccessors(object: object): boolean {
   for (const key of Reflect.ownKeys(object))

@@ -1,13 +1,6 @@
 import * as types from "node:util/types";
 import { isOrdinaryAfterBufferRead, isOrdinaryTypedArray } from "../../runtime/values/object-size.ts";
-import {
-  isArrayBuffer,
-  isDetached,
-  isResizable,
-  lengthOfAnyBuffer,
-  lengthOfBuffer,
-  maxLengthOfBuffer,
-} from "../buffers/buffer-fields.ts";
+import { isArrayBuffer, isDetached, isResizable, lengthOfBuffer, maxLengthOfBuffer } from "../buffers/buffer-fields.ts";
 import {
   bareView,
   ELEMENT_BYTES,
@@ -28,6 +21,7 @@ import type { DecodeContext, EncodeContext } from "../context.ts";
 import type { Leaf, PayloadReader } from "../extension.ts";
 import { BufferSlice } from "../tables/back-reference-reader.ts";
 import * as c from "../wire/constants.ts";
+import { Gathered } from "../wire/parts.ts";
 import { isEmptyAndExtensible } from "./property.ts";
 import {
   closeShortView,
@@ -98,12 +92,10 @@ export const view: Leaf<ArrayBufferView> = {
   },
 
   write(encoder: EncodeContext, value: ArrayBufferView, p: number): number {
-    // May be a SharedArrayBuffer, whose bytes are copied the same way.
-    const buffer = value.buffer as ArrayBuffer;
+    const { buffer } = value;
     const bytes = value.byteLength;
     if (bytes === 0 && isDetached(buffer)) encoder.refuse(value);
-    if (isArrayBuffer(buffer) ? isResizable(buffer) : !isCopied(encoder, bytes))
-      return writeUntrimmedView(encoder, value, p);
+    if (!isArrayBuffer(buffer) || isResizable(buffer)) return writeUntrimmedView(encoder, value, p);
     const kind = viewKind(value);
     const start = value.byteOffset;
     const end = start + bytes;
@@ -142,6 +134,20 @@ export const loneView: Leaf<LoneView> = {
     const own = new Uint8Array(buffer, byteOffset, byteLength);
     if (!encoder.isOutOfBand(buffer, byteOffset, byteOffset + byteLength)) return writeInline(encoder, kind, own, p);
     return writeOutOfBand(encoder, kind, own, p);
+  },
+};
+
+export const gathered: Leaf<Gathered> = {
+  kind: "leaf",
+  prototypes: [Gathered.prototype],
+  readers: new Map(),
+  owns: () => true,
+  unsupportedReason: () => null,
+
+  write(encoder: EncodeContext, value: Gathered, p: number): number {
+    encoder.memo.add({});
+    // Only its length is read before it reaches the store.
+    return writeOutOfBand(encoder, KIND_UINT8, value as unknown as Uint8Array, p);
   },
 };
 
@@ -195,13 +201,13 @@ export function isBareBuffer(value: ArrayBuffer): boolean {
   return (isOwn || isEngineClass(prototype?.constructor, "ArrayBuffer")) && isEmptyAndExtensible(value);
 }
 
+const SHARED_MEMORY =
+  "it is shared memory, but a reader would get a copy, so neither side would see the other's writes; pass a copy (.slice()) if the reader only reads it, or use a Counter of plasmid-store/sync; only encode() and decode() keep it shared, with the same `shared` list";
+
 /** Why a buffer, or a view on it, can't be written; null if it can. */
 function bufferReason(buffer: ArrayBufferLike, encoder: EncodeContext): string | null {
   if (!types.isAnyArrayBuffer(buffer)) throw new TypeError("not a buffer");
-  if (!isArrayBuffer(buffer)) {
-    if (encoder.shared !== null || encoder.copiesShared) return null;
-    return "its memory is shared with this process only; pass `shared` on both sides, or encode a copy: .slice()";
-  }
+  if (!isArrayBuffer(buffer)) return encoder.shared === null ? SHARED_MEMORY : null;
   return isDetached(buffer)
     ? "its buffer is detached: transferred, or released by the store; encode it before that"
     : null;
@@ -219,34 +225,18 @@ function writeResizable(encoder: EncodeContext, value: ArrayBuffer, p: number): 
   return end;
 }
 
-/** How many small parts of shared memory this thread has copied. A write to a large one causes a warning by itself. */
-export const sharedCopies = { count: 0 };
-
-/** Whether to copy `bytes` of a SharedArrayBuffer. */
-function isCopied({ copiesShared, bufferThreshold }: EncodeContext, bytes: number): boolean {
-  if (copiesShared && bytes > 0 && bytes < bufferThreshold) sharedCopies.count++;
-  return copiesShared;
-}
-
 function writeShared(encoder: EncodeContext, value: SharedArrayBuffer, p: number): number {
   if (!types.isSharedArrayBuffer(value)) throw new TypeError("not a SharedArrayBuffer");
-  if (isCopied(encoder, lengthOfAnyBuffer(value))) return writeCopy(encoder, value as unknown as ArrayBuffer, p);
   const table = encoder.shared ?? encoder.refuse(value);
   const known = table.indexOf(value);
   return encoder.writeIndexExt(c.EXT_SHARED, known >= 0 ? known : table.push(value) - 1, p);
-}
-
-/** Writes a SharedArrayBuffer so that it decodes as an ArrayBuffer. */
-function writeCopy(encoder: EncodeContext, buffer: ArrayBuffer, p: number): number {
-  encoder.usedRanges.any = true;
-  const bytes = lengthOfAnyBuffer(buffer);
-  return writeBuffer(encoder, new Uint8Array(buffer, 0, bytes), encoder.isOutOfBand(buffer, 0, bytes), p);
 }
 
 /** Writes a view on a resizable or shared buffer, which is never trimmed to the view's range. */
 function writeUntrimmedView(encoder: EncodeContext, value: ArrayBufferView, p: number): number {
   if (isOutOfBounds(value)) encoder.refuse(value);
   const buffer = value.buffer;
+  if (!isArrayBuffer(buffer) && encoder.shared === null) encoder.refuse(value);
   const kind = viewKind(value);
   const tracks = tracksLength(value);
   let q = encoder.writeOpenExtHeader(tracks ? c.EXT_TRACKING_VIEW : c.EXT_VIEW, 0, p);

@@ -3,9 +3,6 @@ import * as c from "./constants.ts";
 /** A version of the message format. */
 export type MessageFormat = 1 | 2;
 
-/** A version of the format of stored messages. */
-export type StoredFormat = MessageFormat | 3;
-
 /** How many bytes of a message `formatOf` needs. */
 export const MAX_HEADER_BYTES = 7;
 

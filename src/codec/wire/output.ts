@@ -168,12 +168,13 @@ export class Output {
     }
     if (value < 0x100000000) {
       bytes[p] = c.UINT32;
-      this.view.setUint32(p + 1, value);
+      this.view.setInt32(p + 1, value | 0);
       return p + 5;
     }
     bytes[p] = c.UINT64;
-    this.view.setUint32(p + 1, value / 0x100000000);
-    this.view.setUint32(p + 5, value >>> 0);
+    // JavaScriptCore inlines these calls only for integer arguments.
+    this.view.setInt32(p + 1, (value / 0x100000000) | 0);
+    this.view.setInt32(p + 5, value | 0);
     return p + 9;
   }
 
@@ -211,9 +212,36 @@ export class Output {
       union |= unit;
       bytes[p + 1 + i] = unit;
     }
-    if (union >= 0x80) return this.writeLongString(text, p);
+    if (union >= 0x80) return this.writeShortUnicode(text, p);
     bytes[p] = c.FIXSTR | length;
     return p + 1 + length;
+  }
+
+  /** For a few characters, a loop is twice as fast as the native conversion and the check for lone surrogates. */
+  private writeShortUnicode(text: string, p: number): number {
+    const { length } = text;
+    if (p + 2 + length * 3 > this.capacity) return this.writeLongString(text, p);
+    const bytes = this.bytes;
+    let q = p + 1;
+    for (let i = 0; i < length; i++) {
+      const unit = text.charCodeAt(i);
+      if (unit < 0x80) {
+        bytes[q++] = unit;
+        continue;
+      }
+      if (unit < 0x800) {
+        bytes[q++] = 0xc0 | (unit >> 6);
+      } else {
+        if ((unit & 0xf800) === 0xd800) return this.writeLongString(text, p);
+        bytes[q++] = 0xe0 | (unit >> 12);
+        bytes[q++] = 0x80 | ((unit >> 6) & 0x3f);
+      }
+      bytes[q++] = 0x80 | (unit & 0x3f);
+    }
+    const size = q - p - 1;
+    if (size > 31) bytes.copyWithin(p + 2, p + 1, q++);
+    this.writeTextHeader(size, p);
+    return q;
   }
 
   private writeLongString(text: string, p: number): number {

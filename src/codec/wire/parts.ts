@@ -48,6 +48,8 @@ export type Wait = "none" | "brief" | "full";
 
 /** The store, as a `Part` sees it. It retains the objects of the parts until their container is stored. */
 export interface PartTarget {
+  /** Whether values may contain `Gathered` bytes, which must be put without waiting. True only in an update. */
+  readonly acceptsRanges: boolean;
   /** Retains the object that has this value. Returns false if the store has none. */
   hold(value: object): boolean;
   /** Like `hold`, but stores a missing value. Returns false if that doesn't fit; with "full", it throws instead. */
@@ -62,6 +64,20 @@ export interface PartTarget {
   onPostponed(): void;
   /** Returns the total free or evictable bytes, which need not be contiguous. */
   room(): number;
+}
+
+/** Ranges of other arrays, which a store copies into one buffer of a part. It is read as a Uint8Array. */
+export class Gathered {
+  constructor(
+    readonly sources: readonly Uint8Array[],
+    /** For each range: the index of its source, its start and its length. */
+    readonly ranges: Uint32Array,
+    readonly length: number,
+  ) {}
+
+  get byteLength(): number {
+    return this.length;
+  }
 }
 
 /** Replaces one element of an object's `parts` array with `values`, and assigns `properties` to that object. */
@@ -82,14 +98,10 @@ export function withPartValues(references: readonly object[]): readonly object[]
 
 /** The store that an encoder writes for. */
 export interface Destination {
-  /** Returns the caller's value, if messages wrap it in a record. Paths in warnings start there. */
-  valueIn?: (root: unknown) => unknown;
   /** Whether the store carries the arguments and results of tasks. */
   isOfPool?: boolean;
   /** Identifies the store on this machine. */
   readonly store: string;
-  /** Whether the store's readers understand format 3. Otherwise, a value must have no parts. */
-  readonly allowsEnvelope: boolean;
 }
 
 /** What a store adds to the options of its decoder. */
