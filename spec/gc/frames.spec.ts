@@ -54,7 +54,7 @@ test.each(["get", "use"])("with %s, only the reader collects, and at most once p
 
 test("reading one object again and again is no stream", async () => {
   const store = freshStore({ capacity: "256MiB" });
-  using ref = store.put(new Uint8Array(20 * MIB));
+  using ref = store.put(new Uint8Array(20 * MIB), { name: "frame" });
   for (let i = 0; i < 50; i++) {
     store.lease(ref).use(view => view.length);
     await nextTurn();

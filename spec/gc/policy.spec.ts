@@ -9,7 +9,7 @@ const NOW = 1_000_000;
 const LONG_AGO = { endedAt: 0, costMs: 100 };
 const JUST_NOW = { endedAt: NOW, costMs: 100 };
 const PRESSURE: Cause[] = ["shortage", "last-resort", "waiter", "request"];
-const OTHERS: Cause[] = ["hint", "collectable", "write", "refs", "views", "idle", "records", "proxies"];
+const OTHERS: Cause[] = ["hint", "dropped", "collectable", "write", "views", "idle", "records", "proxies"];
 
 /** Returns the delay of a collection in a process with a large heap. */
 function delay(generation: Generation, cause: Cause, facts: Partial<Situation> = {}): number {
@@ -55,6 +55,12 @@ test.each([
   },
 );
 
+test("a shortage skips the young collection only after two in a row have failed, and only in a small heap", () => {
+  const isTried = (futile: number, isHeapSmall: boolean) => delay("young", "shortage", { futile, isHeapSmall }) === 0;
+  expect([0, 1, 2].map(futile => isTried(futile, true))).toEqual([true, true, false]);
+  expect(isTried(2, false)).toBe(true);
+});
+
 test("hints, views and decoded records never cause a full collection", () => {
   for (const cause of ["hint", "views", "records"] as const)
     expect(delay("full", cause, { held: promoted(900, 1024) })).toBe(Infinity);
@@ -96,13 +102,6 @@ test("new views cause a collection if they are garbage, or if the engine ignores
   const views = (newMib: number, hiddenMib: number) =>
     delay("young", "views", { held: { ...promoted(newMib, 1024), young: 0 }, hiddenBytes: hiddenMib * MIB });
   expect([views(7, 127), views(8, 0), views(0, 128)]).toEqual([Infinity, 0, 0]);
-});
-
-test("refs get a young collection for each budget, and a full one once 128 MiB have survived", () => {
-  const young = (mib: number) => delay("young", "refs", { held: { ...promoted(mib, 1024), young: 20 * MIB } });
-  const full = (mib: number, usedMib = 0) => delay("full", "refs", { held: promoted(mib, 1024, usedMib) });
-  expect([young(35), young(36)]).toEqual([Infinity, 0]);
-  expect([full(127), full(128), full(299, 200), full(300, 200)]).toEqual([Infinity, 0, Infinity, 0]);
 });
 
 test("only the governor forces collections", () => {

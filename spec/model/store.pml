@@ -17,7 +17,7 @@
  *
  * With RELEASES, they replace the object under its name, and return and reserve its pages. That also proves:
  *
- *   - A replaced object is gone once nothing keeps it (asserted in pm_unlock).
+ *   - A replaced object, which stands for any transient one, is gone once nothing keeps it (asserted in pm_unlock).
  *   - Only pages that exist are allocated (asserted in pm_space_take).
  *
  * With HANDOVER, the lock has its queue and may be reserved, and the processes do little but take it. The other variants leave both

@@ -1,5 +1,5 @@
 /* watches.pml - a model of an event loop with two watches in one bucket (csrc/api/wait/watches.c). Two processes each
- * change one of the watched keys. Each is of this release or of an earlier one, and may
+ * change one of the watched keys. Each may
  * be killed between any two steps. The bucket's group becomes crowded and uncrowded at any time. Each step is one access
  * to shared memory. The model proves that the loop has seen every change once nothing can wake it any more.
  *
@@ -31,26 +31,22 @@ inline note() {
 }
 
 active [WAKERS] proctype waker() {
-	bool is_old, leaves_bit, has_waiter;
+	bool leaves_bit, has_waiter;
 	byte sent_in;
-	if
-	:: is_old = true
-	:: skip
-	fi;
 	STEP(changed = changed | 1 << _pid);
 	STEP(has_waiter = is_registered);
 	if
 	:: has_waiter ->
-		STEP(leaves_bit = is_crowded && !is_old);
+		STEP(leaves_bit = is_crowded);
 		STEP(is_registered = is_registered && leaves_bit && MUTANT != CLEAR_CROWDED);
 #if MUTANT != WAKE_FIRST
 		note();
 #endif
 		STEP(sent_in = round);
 		if
-		:: is_old || sent_in % 2 == 0 ->
+		:: sent_in % 2 == 0 ->
 			STEP(has_datagram = true);
-			STEP(round = round | (!is_old && (round == sent_in || MUTANT == BLIND_MARK)))
+			STEP(round = round | (round == sent_in || MUTANT == BLIND_MARK))
 		:: else
 		fi;
 #if MUTANT == WAKE_FIRST
@@ -64,7 +60,7 @@ killed:
 	is_group_woken = true;
 	has_datagram = true;
 over:
-	atomic { ended++; is_old = false; leaves_bit = false; has_waiter = false; sent_in = 0 }
+	atomic { ended++; leaves_bit = false; has_waiter = false; sent_in = 0 }
 }
 
 inline compare(mask) {

@@ -27,7 +27,7 @@ test("an invalid ref string is refused", () => {
 test("a ref without a store can be printed but not exported", () => {
   const ref = new ObjectRef(7, 1, 2, 3, 4, null, null);
   expect(() => ref.export()).toThrow(InvalidArgumentError);
-  expect(() => JSON.stringify({ ref })).toThrow(InvalidArgumentError);
+  expect(JSON.stringify(ref)).toBe(`"${ref}"`);
   expect(Bun.inspect(ref)).toBe("ObjectRef(plasmid:00000001000000020000000300000004@7)");
   expect(`${ref}`).toBe("plasmid:00000001000000020000000300000004@7");
 });

@@ -1,6 +1,6 @@
 /* For PLASMID_SOAK_SECONDS (10), processes make random calls on two stores, of which one is full and spills. Every few hundred milliseconds, one
  * of them is killed, or stopped for a while. One process lives through all of it. Afterwards, every byte is usable, the checker finds no fault,
- * and no file, descriptor or mapping is left. */
+ * and no file, descriptor or mapping is left. A pinned name is never lost, and no transient object outlasts its holders. */
 #include <signal.h>
 #include <stdbool.h>
 #include <sys/mman.h>
@@ -9,7 +9,10 @@
 #include "leftovers.h"
 #include "worker.h"
 
+#include "api/store.h"
+#include "object/eviction/list.h"
 #include "platform/time/clock.h"
+#include "segment/layout/entry.h"
 
 #define WORKERS 3
 #define SURVIVOR WORKERS
@@ -19,6 +22,8 @@
 #define OBJECTS 5000u
 #define STEPS_A_LIFE 50000u /* then a worker closes the store and opens the other */
 #define LIVES_BITS 20u      /* of a seed: below, those of one process */
+#define KEPT_NAMES 8u
+#define STEPS_AN_UPDATE 64u
 #define MIN_STEPS 10000000u
 #define LONG_RUN_SECONDS 120u /* only a run of this length must reach MIN_STEPS */
 
@@ -46,6 +51,38 @@ static plasmid_store *open_store(const char *called, uint32_t flags) {
 	return store;
 }
 
+/* Sets exchange.name to one of the names that nobody frees, and returns its length. */
+static uint32_t kept_name(plasmid_store *store, uint32_t number) {
+	return (uint32_t)snprintf((char *)plasmid_exchange_of(store)->name, PLASMID_NAME_BYTES, "kept/%u", number);
+}
+
+static int32_t put_kept(plasmid_store *store, uint32_t number, uint32_t pin) {
+	plasmid_item item = {.inband = (uint64_t)(uintptr_t)&number,
+	                     .inband_bytes = sizeof number,
+	                     .name = (uint64_t)(uintptr_t)plasmid_exchange_of(store)->name,
+	                     .name_bytes = kept_name(store, number),
+	                     .flags = PLASMID_ITEM_REPLACE | pin};
+	return plasmid_put_many(store, &item, 1);
+}
+
+/* The name must be bound. Its next version inherits the name's pin, whichever pin it asks for. */
+static void update_kept(worker *w) {
+	const uint32_t number = roll(&w->random) % KEPT_NAMES;
+	WELL(plasmid_find(w->store, kept_name(w->store, number)));
+	const plasmid_ref seen = w->exchange->ref;
+	WELL(plasmid_put_if(w->store, 0, 0, 0, PLASMID_IF_UPDATE | PLASMID_IF_BOUND, REF(seen)));
+	const int32_t r = put_kept(w->store, number, roll(&w->random) % 2 ? PLASMID_ITEM_PIN : PLASMID_ITEM_PIN_NAME);
+	if (r != PLASMID_E_CONFLICT)
+		ALLOWED(r);
+}
+
+static void create_store(const char *called) {
+	plasmid_store *store = open_store(called, 0);
+	for (uint32_t i = 0; i < KEPT_NAMES; i++)
+		WELL(put_kept(store, i, PLASMID_ITEM_PIN_NAME));
+	WELL(plasmid_close(store));
+}
+
 /* A store of one's own that ends with its last client: with this process, however it ends. */
 static void brief_store(uint64_t seed) {
 	char called[64];
@@ -69,6 +106,8 @@ static void one_life(uint32_t who, uint64_t seed, const char *called) {
 	worker_begin(&w, store, seed);
 	for (uint32_t i = 0; i < STEPS_A_LIFE && !over(); i++) {
 		worker_step(&w);
+		if (i % STEPS_AN_UPDATE == 0)
+			update_kept(&w);
 		__atomic_add_fetch(&common->steps[who], 1, __ATOMIC_RELAXED);
 	}
 	worker_end(&w);
@@ -135,6 +174,13 @@ static plasmid_stats check_store(const char *called) {
 	plasmid_store *store = open_store(called, PLASMID_OPEN_EXISTING);
 	plasmid_stats stats;
 	WELL(plasmid_stats_of(store, &stats));
+	WELL(plasmid_reap(store));
+	for (uint32_t i = 0; i < KEPT_NAMES; i++)
+		WELL(plasmid_find(store, kept_name(store, i)));
+	for (uint32_t slot = 1; slot <= pm_slots_used(store->client); slot++) {
+		const pm_entry *entry = pm_entry_at(store->client, slot);
+		CHECK(pm_state_of(entry) != PLASMID_SEALED || !pm_entry_transient(entry) || !pm_evictable(entry));
+	}
 	check_all_is_usable(store);
 	WELL(plasmid_close(store));
 	return stats;
@@ -163,8 +209,8 @@ int main(void) {
 	/* In a child: a process that has a store open can't be forked. */
 	pid_t maker = fork();
 	if (maker == 0) {
-		WELL(plasmid_close(open_store(name, 0)));
-		WELL(plasmid_close(open_store(spilling, 0)));
+		create_store(name);
+		create_store(spilling);
 		exit(0);
 	}
 	CHECK(waitpid(maker, &status, 0) == maker && status == 0);

@@ -1,51 +1,30 @@
-import { expect, spyOn, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { Channel } from "../../src/channel/index.ts";
 import { NameTakenError, type OpenOptions, StoreClosedError } from "../../src/index.ts";
 import { cleanUpAfterEach, collected, freshStore, sameStore } from "./fresh.ts";
 
 cleanUpAfterEach();
 
-test("misspelt options and surplus names each cause one warning, however often they occur", () => {
-  using warn = spyOn(process, "emitWarning").mockImplementation(() => undefined);
-  const store = freshStore({ capcity: "1MiB" } as OpenOptions);
-  for (let i = 0; i < 64; i++) {
-    store.put(1, { nmae: "x", colour: "red" } as never);
-    store.putMany([1, 2], { name: "x" } as never);
-    store.putMany([1], { names: [undefined, "b"] });
-  }
-  const texts = warn.mock.calls.map(([text]) => String(text));
-  expect(texts.sort()).toEqual([
-    'Store.open has no option "capcity". Did you mean "capacity"?',
-    'put has no option "colour". It is ignored; the options are name, replace, pin, anywhere, identity.',
-    'put has no option "nmae". Did you mean "name"?',
-    "putMany got 2 names for 1 values. The extra names are ignored.",
-    'putMany has no option "name". Did you mean "names"?',
-  ]);
-});
-
-test("a misspelt option causes a warning where it would leave a wait or a pin without a time limit", async () => {
-  using warn = spyOn(process, "emitWarning").mockImplementation(() => undefined);
+test("a misspelt option is refused with the name that was meant", async () => {
   const store = freshStore();
   const ref = store.put(1);
-  for (let i = 0; i < 64; i++) {
-    await store.get(ref, { timeuot: 10 } as never);
-    await store.wait([ref], { cuont: 1 } as never);
-    store.parse(ref.export({ expiresIn: 10 } as never), { adpot: true } as never);
-  }
-  expect(warn.mock.calls.map(([text]) => String(text)).sort()).toEqual([
-    'export has no option "expiresIn". Did you mean "ttl"?',
-    'get has no option "timeuot". Did you mean "timeout"?',
-    'parse has no option "adpot". Did you mean "adopt"?',
-    'wait has no option "cuont". Did you mean "count"?',
-  ]);
+  const calls: Record<string, () => unknown> = {
+    'Store.open has no option "capcity". Did you mean "capacity"?': () =>
+      freshStore({ capcity: "1MiB" } as OpenOptions),
+    'put has no option "nmae". Did you mean "name"?': () => store.put(1, { nmae: "x" } as never),
+    'putMany has no option "name". Did you mean "names"?': () => store.putMany([1, 2], { name: "x" } as never),
+    'export has no option "expiresIn". Did you mean "ttl"?': () => ref.export({ expiresIn: 10 } as never),
+    'get has no option "timeuot". Did you mean "timeout"?': () => store.get(ref, { timeuot: 10 } as never),
+    'parse has no option "adpot". Did you mean "adopt"?': () => store.parse(String(ref), { adpot: true } as never),
+    'wait has no option "cuont". Did you mean "count"?': () => store.wait([ref], { cuont: 1 } as never),
+  };
+  for (const [message, call] of Object.entries(calls)) await expect(Promise.try(call)).rejects.toThrow(message);
 });
 
 test("the name of a draft can be neither freed nor replaced", () => {
   const store = freshStore();
   using draft = store.allocate(Uint8Array, 8, { name: "rows" });
-  using warn = spyOn(process, "emitWarning").mockImplementation(() => undefined);
   expect(store.free("rows")).toBe(false);
-  expect(warn.mock.calls[0]![0]).toContain("a draft has reserved that name");
   for (const replace of [false, true]) {
     const put = () => store.put(1, { name: "rows", replace });
     expect(put).toThrow(NameTakenError);

@@ -1,7 +1,6 @@
 import { expect, test } from "bun:test";
 import { decode, encode, encodeAsync } from "../../src/codec/index.ts";
 import { InvalidArgumentError, ObjectRef, Store } from "../../src/index.ts";
-import { runText, well } from "../support/program.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "./fresh.ts";
 
 cleanUpAfterEach();
@@ -26,17 +25,17 @@ async function codeOf(call: () => unknown): Promise<unknown> {
 test("an option of a wrong type is refused, and the error shows its value", async () => {
   const store = freshStore();
   const ref = store.put(1, { name: "one" });
-  const numbers = ["maxObjects", "maxClients", "lockTimeoutMs", "fullTimeoutMs", "capacity", "quota", "privateViews"];
+  const numbers = ["maxObjects", "maxClients", "lockTimeout", "fullTimeout", "capacity", "quota", "privateViews"];
   const opening = [...numbers, "directory", "lifetime", "eviction", "readonly"];
   for (const wrong of WRONG) {
     const calls: Record<string, () => unknown> = {
-      "get timeoutMs": () => store.get("none", { timeoutMs: wrong }),
-      "getSync timeoutMs": () => store.getSync("one", { timeoutMs: wrong }),
+      "get timeout": () => store.get("none", { timeout: wrong }),
+      "getSync timeout": () => store.getSync("one", { timeout: wrong }),
       "wait count": () => store.wait(["one"], { count: wrong }),
-      "putAsync timeoutMs": () => store.putAsync(1, { timeoutMs: wrong }),
+      "putAsync timeout": () => store.putAsync(1, { timeout: wrong }),
       "allocate length": () => store.allocate(Uint8Array, wrong),
       "layout length": () => store.allocate({ x: [Uint8Array, wrong] }),
-      "export ttlMs": () => ref.export({ ttlMs: wrong }),
+      "export ttl": () => ref.export({ ttl: wrong }),
       "export owner": () => ref.export({ owner: wrong }),
       "subscribe buffer": () => store.subscribe({ buffer: wrong }),
       "subscribe kinds": () => store.subscribe({ kinds: [wrong] }),
@@ -50,42 +49,44 @@ test("an option of a wrong type is refused, and the error shows its value", asyn
     }
   }
   expect(() => freshStore({ capacity: 10n as never })).toThrow("Not a size: 10n.");
-  expect(() => store.getSync("one", { timeoutMs: "5" as never })).toThrow('timeoutMs is "5".');
+  expect(() => store.getSync("one", { timeout: "5" as never })).toThrow('timeout is "5".');
 });
 
-// spec/compat/programs/820d8cf/arguments.ts checks the results of such calls.
-test("each misuse that the first release accepted warns once", async () => {
-  const { stdout, ...ended } = await runText(`import { Store } from "plasmid-store";
-    import { decode, encode } from "plasmid-store/codec";
-    process.emitWarning = text => console.log(text.split(". ")[0]);
-    for (let i = 0; i < 2; i++) {
-      using store = Store.open("main", "64MiB");
-      const ref = store.put("key", "value");
-      await Promise.all([ref].map(store.get, store));
-      await store.get(ref, 5000);
-      await store.get(ref, { timeoutMs: "5" });
-      store.put(1, { pin: "true" });
-      store.putMany([1], { names: "a", replace: true });
-      structuredClone(ref);
-      using draft = store.allocate(Uint8Array, 1, { name: "draft" });
-      store.free("draft");
-      decode(encode(1, { buffers: false }), { maxDepth: "9" });
-      Store.destroy("main", "/dev/shm");
-    }`);
-  expect(ended).toEqual(well);
-  expect(stdout.trimEnd().split("\n")).toEqual([
-    'The options are "64MiB", and are ignored',
-    'The options are "value", and are ignored',
-    "The options are 5000, and are ignored",
-    'timeoutMs is "5"',
-    'pin is "true", which is treated as true: the object stays until unpin()',
-    'names is "a"',
-    "An ObjectRef was cloned or posted",
-    'free("draft") does nothing, because a draft has reserved that name',
-    "buffers is false, and is ignored",
-    'maxDepth is "9"',
-    'The options are "/dev/shm", and are ignored',
-  ]);
+test("a value in place of the options, or an option that cannot apply, is refused and changes nothing", async () => {
+  const store = freshStore();
+  const ref = store.put(1, { name: "one" });
+  const name = freshName();
+  const calls: Record<string, () => unknown> = {
+    'The options are "64MiB"': () => Store.open(name, "64MiB" as never),
+    'The options are "name"': () => store.put(1, "name" as never),
+    "The options are 1000": () => store.put(1, 1000 as never),
+    "The options are 5000": () => store.get(ref, 5000 as never),
+    "The options are 60000": () => ref.export(60_000 as never),
+    'The options are "/dev/shm"': () => Store.destroy(store.name, "/dev/shm" as never),
+    'timeout is "5"': () => store.get(ref, { timeout: "5" }),
+    'pin is "true"': () => store.put(1, { pin: "true" as never }),
+    'pin is "name", but the object has no name': () => store.put(1, { pin: "name" }),
+    'replace is "false"': () => store.put(2, { name: "one", replace: "false" as never }),
+    'names is "a"': () => store.putMany([1], { names: "a" as never }),
+    "putMany got 2 names for 1 values": () => store.putMany([1], { names: ["a", "b"] }),
+    "capacity is 0": () => Store.open(store.name, { directory, capacity: 0 }),
+  };
+  for (const [message, call] of Object.entries(calls)) {
+    await expect(Promise.try(call)).rejects.toThrow(InvalidArgumentError);
+    await expect(Promise.try(call)).rejects.toThrow(message);
+  }
+  expect([...store.objects()]).toMatchObject([{ name: "one", pinned: { permanent: false } }]);
+  expect(Store.list()).not.toContain(name);
+});
+
+test("a ref cannot be cloned or posted", () => {
+  const ref = freshStore().put(1);
+  const refusal = expect.objectContaining({ name: "DataCloneError" });
+  expect(() => structuredClone({ refs: [ref] })).toThrow(refusal);
+  expect(() => structuredClone(ObjectRef.parse(String(ref)))).toThrow(refusal);
+  const { port1 } = new MessageChannel();
+  expect(() => port1.postMessage(ref)).toThrow(refusal);
+  port1.close();
 });
 
 test("a Store cannot be created with its constructor", () => {
@@ -105,6 +106,8 @@ test("functions of the API can be passed to Array.map, which adds an index and t
   const messages = map(values, encode);
   expect(await Promise.all(map(values, encodeAsync))).toEqual(messages);
   expect(map(messages, decode)).toEqual(values);
+  expect(Array.from(Array.from(values, encode as never), decode as never)).toEqual(values);
+  expect(map([values], store.putMany).flat()).toHaveLength(3);
   const names = [freshName(), freshName()];
   // These stores are in the default folder.
   for (const one of map(names, Store.open) as Store[]) one.close();

@@ -5,7 +5,7 @@ import * as plasmid from "../../src/index.ts";
 import { Code } from "../../src/native/code.ts";
 import { failure, isConflict } from "../../src/native/failure.ts";
 import { Remote } from "../../src/native/layout.ts";
-import { hostTarget } from "../../src/native/platform.ts";
+import { libraryPaths } from "../../src/native/library.ts";
 import { CONDITION, type ConditionalPutOptions, NEVER } from "../../src/store/write/put-condition.ts";
 import { ERROR_CODES } from "../native/header.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore, withSegment } from "./fresh.ts";
@@ -146,7 +146,7 @@ const provoke: Partial<Record<string, () => unknown>> = {
     store.close();
     store.put(1);
   },
-  PLATFORM: () => hostTarget("plan9", "x64"),
+  PLATFORM: () => libraryPaths({ PLASMID_LIBRARY: "/dev/null/libplasmid.so" }),
   NO_SPACE: () => freshStore({ capacity: "100GiB" }),
   SYSTEM: () => Store.open("x", { directory: "/dev/null/no/folder", capacity: "1MiB" }),
   CAPACITY: () => freshStore({ capacity: "2MiB" }, freshStore({ capacity: "1MiB" }).name),

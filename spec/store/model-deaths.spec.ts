@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { type ObjectInfo, type Store, StoreFullError, TableFullError } from "../../src/index.ts";
+import { type ObjectInfo, type PutOptions, type Store, StoreFullError, TableFullError } from "../../src/index.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, collected, directory, freshStore, repetitions, withSegment } from "./fresh.ts";
@@ -22,7 +22,7 @@ type ObjectAct = "read" | "keep" | "pin" | "unpin" | "free";
 
 type Request =
   | { act: "open"; name: string }
-  | { act: "put"; shape: Shape; name?: string; replace?: boolean; pin?: boolean }
+  | { act: "put"; shape: Shape; name?: string; replace?: boolean; pin?: PutOptions["pin"] }
   | { act: ObjectAct; ref: string }
   | { act: "read name"; name: string }
   | { act: "drop" | "close" };
@@ -37,7 +37,14 @@ interface Answer {
 
 /** Executes requests on one store after another. It keeps only the refs that it made or was asked to keep. */
 const actor: Body<[string]> = async ({ plasmid, say, hear }, directory) => {
-  type Request = { act: string; name?: string; ref?: string; shape?: Shape; replace?: boolean; pin?: boolean };
+  type Request = {
+    act: string;
+    name?: string;
+    ref?: string;
+    shape?: Shape;
+    replace?: boolean;
+    pin?: PutOptions["pin"];
+  };
   type Value = { text: string; bytes: Uint8Array };
   let store: Store | undefined;
   const kept = new Map<string, InstanceType<typeof plasmid.ObjectRef>>();
@@ -141,26 +148,38 @@ interface Truth {
   shape: Shape;
   fate: "there" | "freed" | "gone";
   pins: number;
+  isPinnedByName: boolean;
   keepers: Set<number>;
-  /** Its name has moved to a newer version. */
-  replaced: boolean;
+  /** It has lost its name to a newer version, or was put with neither a name nor `pin: false`. */
+  isTransient: boolean;
 }
 
-const isHeld = ({ pins, keepers }: Truth) => pins > 0 || keepers.size > 0;
+const isPinned = ({ pins, isPinnedByName }: Truth) => pins > 0 || isPinnedByName;
+const isHeld = (truth: Truth) => isPinned(truth) || truth.keepers.size > 0;
 
-/** True for a replaced version that nothing holds. The store removes it without waiting for eviction. */
-const isDoomed = (truth: Truth) => truth.fate === "there" && truth.replaced && !isHeld(truth);
+/** True for a transient object that nothing holds. The store removes it without waiting for eviction. */
+const isDoomed = (truth: Truth) => truth.fate === "there" && truth.isTransient && !isHeld(truth);
 
 class Model {
   readonly objects: Truth[] = [];
   readonly names = new Map<string, Truth>();
+  /** Whether the store has been full. Until then, it evicts nothing. */
+  wasPressed = false;
 
   made(ref: string, shape: Shape, { name, pin }: PutRequest, keepers: number[]): void {
-    const truth: Truth = { ref, shape, fate: "there", pins: pin ? 1 : 0, keepers: new Set(keepers), replaced: false };
+    const truth: Truth = {
+      ref,
+      shape,
+      fate: "there",
+      pins: pin === true ? 1 : 0,
+      isPinnedByName: name !== undefined && (pin ?? "name") === "name",
+      keepers: new Set(keepers),
+      isTransient: name === undefined && pin !== false,
+    };
     this.objects.push(truth);
     if (name === undefined) return;
     const previous = this.names.get(name);
-    if (previous !== undefined) previous.replaced = true;
+    if (previous !== undefined) Object.assign(previous, { isTransient: true, isPinnedByName: false });
     this.names.set(name, truth);
   }
 
@@ -190,19 +209,20 @@ function sealed(store: Store): Map<string, ObjectInfo> {
   return new Map([...store.objects()].filter(({ state }) => state === "sealed").map(info => [info.ref, info]));
 }
 
-/** Compares the store with the model. An unreferenced object may have been evicted, and must not come back. */
+/** Compares the store with the model. An object that nothing holds may be gone, and must not come back. */
 function compare(model: Model, store: Store): void {
   store.check();
   const rows = sealed(store);
   for (const truth of model.objects) {
     const row = rows.get(truth.ref);
     rows.delete(truth.ref);
-    if (truth.fate === "there" && !isHeld(truth) && row === undefined) model.ended(truth, "gone");
+    const mayBeGone = isDoomed(truth) || (model.wasPressed && truth.fate === "there" && !isHeld(truth));
+    if (mayBeGone && row === undefined) model.ended(truth, "gone");
     const there = truth.fate === "there";
     expect({ ref: truth.ref, there: row !== undefined }).toEqual({ ref: truth.ref, there });
     if (row === undefined) continue;
     const name = [...model.names].find(([, bound]) => bound === truth)?.[0];
-    expect({ name: row.name, pins: row.pins }).toEqual({ name, pins: truth.pins });
+    expect({ name: row.name, pins: row.pins }).toEqual({ name, pins: truth.pins + +truth.isPinnedByName });
     expect(row.handles).toBeGreaterThanOrEqual(truth.keepers.size);
   }
   expect([...rows.keys()]).toEqual([]);
@@ -254,9 +274,17 @@ const shapeOf: fc.Arbitrary<Shape> = fc.record({
   length: fc.oneof(fc.integer({ min: 1, max: 200 }), fc.integer({ min: 30_000, max: 60_000 })),
   fill: fc.nat({ max: 255 }),
 });
-const putOf = fc
-  .record({ shape: shapeOf, name: fc.option(nameOf), replace: fc.boolean(), pin: fc.boolean() })
-  .map(({ name, ...rest }): PutRequest => ({ act: "put", ...rest, ...(name === null ? {} : { name }) }));
+const putOf: fc.Arbitrary<PutRequest> = fc
+  .oneof(
+    fc.record({
+      shape: shapeOf,
+      name: nameOf,
+      replace: fc.boolean(),
+      pin: fc.constantFrom(undefined, false, true, "name" as const),
+    }),
+    fc.record({ shape: shapeOf, pin: fc.constantFrom(undefined, false, true) }),
+  )
+  .map(put => ({ act: "put", ...put }));
 
 const some = (model: Model) => model.objects.length > 0;
 const pick = (model: Model, i: number) => model.objects[i % model.objects.length]!;
@@ -291,11 +319,12 @@ function holdStep(who: number, act: "keep" | "pin" | "unpin", i: number): Comman
     async (model, { cast }) => {
       const truth = pick(model, i);
       const { code } = await askAbout(model, cast, who, act, truth);
-      const unpinned = act === "unpin" && truth.pins === 0 ? "ERR_PLASMID_NOT_PINNED" : undefined;
+      const unpinned = act === "unpin" && !isPinned(truth) ? "ERR_PLASMID_NOT_PINNED" : undefined;
       expect(code).toBe(codeOf(truth) ?? unpinned);
       if (code !== undefined) return;
       if (act === "keep") truth.keepers.add(who);
-      else truth.pins += act === "pin" ? 1 : -1;
+      else if (act === "pin" || truth.pins > 0) truth.pins += act === "pin" ? 1 : -1;
+      else truth.isPinnedByName = false;
     },
     some,
   );
@@ -353,7 +382,8 @@ const commands = [
     }),
   ),
   fc.constant(
-    step("press", (_, { store }) => {
+    step("press", (model, { store }) => {
+      model.wasPressed = true;
       press(store);
     }),
   ),
@@ -365,10 +395,9 @@ const commands = [
       expect((await cast.ask(who, { act: "open", name: store.name })).code).toBeUndefined();
     }),
   ),
-  fc.tuple(who, putOf, nameOf, fc.nat({ max: 300 })).map(([who, put, name, afterUs]) =>
-    step(`kill ${who} ${afterUs} us into ${JSON.stringify({ ...put, name })}`, async (model, { store, cast }) => {
-      const request = { ...put, name };
-      cast.send(who, request);
+  fc.tuple(who, putOf, fc.nat({ max: 300 })).map(([who, put, afterUs]) =>
+    step(`kill ${who} ${afterUs} us into ${JSON.stringify(put)}`, async (model, { store, cast }) => {
+      cast.send(who, put);
       Bun.sleepSync(afterUs / 1000);
       await cast.kill(who);
       model.keepsNothing(who);
@@ -377,8 +406,8 @@ const commands = [
       const made = [...sealed(store).values()].filter(({ ref }) => !known.has(ref));
       expect(made.length).toBeLessThanOrEqual(1);
       for (const { ref } of made) {
-        expect(put.replace || !model.names.has(name)).toBe(true);
-        model.made(ref, put.shape, request, []);
+        expect(put.name === undefined || put.replace || !model.names.has(put.name)).toBe(true);
+        model.made(ref, put.shape, put, []);
       }
       compare(model, store);
       expect((await cast.ask(who, { act: "open", name: store.name })).code).toBeUndefined();
@@ -386,7 +415,7 @@ const commands = [
   ),
 ];
 
-/** Kills all processes. Pinned objects must stay, all others can be evicted, and after free() the whole store is empty. */
+/** Kills all processes. Transient objects go, pinned ones stay, the others can be evicted, and free() empties the store. */
 async function end(model: Model, { store, cast }: Real, room: number): Promise<void> {
   for (let who = 0; who < ACTORS; who++) {
     await cast.kill(who);
@@ -397,9 +426,10 @@ async function end(model: Model, { store, cast }: Real, room: number): Promise<v
   expect(model.objects.filter(isDoomed)).toEqual([]);
   expect(store.stats().clients).toBe(1);
   for (const { leases, handles } of store.objects()) expect({ leases, handles }).toEqual({ leases: 0, handles: 0 });
+  model.wasPressed = true;
   press(store, true);
   compare(model, store);
-  const pinned = model.objects.filter(({ fate, pins }) => fate === "there" && pins > 0);
+  const pinned = model.objects.filter(truth => truth.fate === "there" && isPinned(truth));
   expect([...sealed(store).keys()].sort()).toEqual(pinned.map(({ ref }) => ref).sort());
   // In a function of its own, because V8 would keep the last ref of a loop alive.
   pinned.forEach(({ ref, shape }) => {

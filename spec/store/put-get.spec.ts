@@ -9,7 +9,7 @@ import {
   StoreClosedError,
 } from "../../src/index.ts";
 import fc from "../support/fast-check.ts";
-import { cleanUpAfterEach, freshStore, ON_BUN, sameStore } from "./fresh.ts";
+import { cleanUpAfterEach, freshStore, sameStore } from "./fresh.ts";
 
 cleanUpAfterEach();
 
@@ -86,7 +86,7 @@ test("a store returns values that exceed the decoder's limits for untrusted mess
   expect(store.peek<Headers>(store.put(headers))!.get("x-4999")).toBe("1");
 });
 
-test("each get decodes a new value, which shares only the bytes of large arrays", () => {
+test("each get decodes a new value, which shares nothing with the others", () => {
   const store = freshStore();
   const ref = store.put({ list: [1], data: new Float64Array(100_000) });
   const one = store.peek(ref)!;
@@ -94,7 +94,7 @@ test("each get decodes a new value, which shares only the bytes of large arrays"
   one.list.push(2);
   expect(two.list).toEqual([1]);
   expect(one.data === two.data).toBe(false);
-  expect([ptr(one.data) === ptr(two.data), one.data.buffer === two.data.buffer]).toEqual([true, ON_BUN]);
+  expect([ptr(one.data) === ptr(two.data), one.data.buffer === two.data.buffer]).toEqual([false, false]);
   const small = store.put({ data: new Float64Array(10) });
   const mine = store.peek(small)!;
   mine.data[0] = 5;
@@ -380,7 +380,7 @@ test("a frozen ref reads a large object as it reads a small one", () => {
   const store = freshStore();
   const ref = Object.freeze(store.put(new Uint8Array(50_000))) as ObjectRef<Uint8Array>;
   const [a, b] = [store.peek(ref)!, store.peek(ref)!];
-  expect([ptr(a) === ptr(b), a.buffer === b.buffer]).toEqual([true, ON_BUN]);
+  expect([a.length, b.length, a.buffer === b.buffer]).toEqual([50_000, 50_000, false]);
 });
 
 test("a parsed ref that is frozen works like any other, and keeps its object alive", async () => {
@@ -390,7 +390,7 @@ test("a parsed ref that is frozen works like any other, and keeps its object ali
   expect([store.contains(ref), store.getSync(ref), await store.get([ref])]).toEqual([true, [1, 2], [[1, 2]]]);
   first[Symbol.dispose]();
   Bun.gc(true);
-  expect([store.stats().evictable, store.peek(ref)]).toEqual([0, [1, 2]]);
+  expect(store.peek(ref)).toEqual([1, 2]);
 });
 
 test("the `using` block of a frozen ref exits without an error", () => {

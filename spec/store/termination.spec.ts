@@ -127,7 +127,7 @@ test("views that a Worker has transferred outlive it", async () => {
   await worker.end();
   while (withSegment(store.name, ({ core, at }) => core.plasmid_others(at)) > 0) await Bun.sleep(1);
   for (const name of ["got", "leased"]) store.free(name);
-  for (let i = 0; i < 40; i++) store.put(new Uint8Array(250_000).fill(2))[Symbol.dispose]();
+  for (let i = 0; i < 40; i++) store.put(new Uint8Array(250_000).fill(2), { pin: false })[Symbol.dispose]();
   expect(leasedCount(store)).toBe(3);
   expect(buffers.map(buffer => new Uint8Array(buffer).every(byte => byte === 1))).toEqual([true, true, true]);
   store.check();

@@ -65,7 +65,12 @@ test("the handles of a Worker are released with the Worker, and those of this th
   expect(store.stats().handles).toBeGreaterThanOrEqual(301);
   await worker.end();
   expect(store.stats().handles).toBe(1);
-  expect(store.stats().evictable).toBe(300);
+  expect(
+    store
+      .objects()
+      .map(({ ref }) => ref)
+      .toArray(),
+  ).toEqual([String(mine)]);
   expect(store.peek(mine)).toBe("mine");
   store.check();
 });

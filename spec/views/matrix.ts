@@ -23,14 +23,14 @@ const SELECTED = new RegExp(process.env.PLASMID_TEST_CELLS ?? "");
  */
 const ORDINARY: Batch = { release: "transfer an ordinary buffer", sources: [] };
 
-/** Ending a lease, a draft or a version with `retireAfter` is documented to detach its views on Bun. */
-const DETACHED_ON_BUN = /lease\.|leased SharedMap|retireAfter|draft/;
+/** The end of `lease.use`, a draft or a version with `retireAfter` is documented to detach its views on Bun. */
+const DETACHED_ON_BUN = /lease\.use|leased SharedMap|retireAfter|draft/;
 
-/** Whether the application detaches the very buffer that it gave to the consumer. On Bun, gets share their buffer. */
+/** Whether the application detaches the very buffer that it gave to the consumer. */
 function detachesOwnView(release: string, source: string, isBun: boolean): boolean {
   const { transfers } = RELEASES[release]!;
   if (transfers === "the same view" || (isBun && DETACHED_ON_BUN.test(source))) return true;
-  return transfers !== undefined && (isBun || SOURCES[source]!.isShared === true);
+  return transfers !== undefined && SOURCES[source]!.isShared === true;
 }
 
 /** The exceptions that SECURITY.md lists for native code on Bun. These cells could read unmapped memory. */
@@ -49,7 +49,9 @@ export function testViews(runtime: string, link: (directory: string) => unknown)
   beforeAll(async () => {
     await link(project.path);
     // Node.js would otherwise strip the types again in each process.
-    const entrypoints = ["program", "arguments", "rereads", "tasks"].map(name => join(import.meta.dir, `${name}.ts`));
+    const entrypoints = ["program", "arguments", "rereads", "writes", "tasks"].map(name =>
+      join(import.meta.dir, `${name}.ts`),
+    );
     const naming = { entry: "[name].mjs", chunk: "[hash].mjs" };
     const external = ["plasmid-store"];
     await Bun.build({ entrypoints, naming, external, splitting: true, target: "node", outdir: project.path });
@@ -134,6 +136,8 @@ export function testViews(runtime: string, link: (directory: string) => unknown)
 
   test("reads are intact after another caller has transferred or overwritten its view", () =>
     expectWhole("rereads.mjs"));
+
+  test("a write to one of two reads does not reach the other", () => expectWhole("writes.mjs"));
 }
 
 function expectNone(failures: string[]): void {

@@ -35,7 +35,7 @@ export interface Source {
 
 /** Objects are not pinned, so only their views keep them from eviction. */
 export function publish({ scene, name }: Pick<Cell, "scene" | "name">, value: unknown, store = scene.store): void {
-  store.put(value, { name, replace: true })[Symbol.dispose]();
+  store.put(value, { name, replace: true, pin: false })[Symbol.dispose]();
 }
 
 /** How the bytes are stored in a value, and found in it. */
@@ -234,7 +234,10 @@ export const SOURCES: Record<string, Source> = {
   "the old value of update": {
     open(cell) {
       publish(cell, cell.bytes);
-      cell.scene.store.update<Bytes | undefined>(cell.name, old => void cell.send(old!));
+      cell.scene.store.update<Bytes | null>(cell.name, old => {
+        cell.send(old!);
+        return null;
+      });
       return {};
     },
   },

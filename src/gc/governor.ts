@@ -1,6 +1,12 @@
 import { HeldBy } from "../native/code.ts";
 import type { Segment } from "../native/segment.ts";
-import { IS_DELAYED_BY_VIEWS, releaseKeptObjects, type Weak, weakRef } from "../runtime/collector/collector.ts";
+import {
+  IS_DELAYED_BY_VIEWS,
+  releaseKeptObjects,
+  type Weak,
+  weakRef,
+  YOUNG_CLEARS_WEAK_REFS,
+} from "../runtime/collector/collector.ts";
 import { GUARDS_IO } from "../runtime/core/ffi.ts";
 import { inNextTurn, now, startTimeout, type Timeout } from "../runtime/time/clock.ts";
 import { Frames, MIN_FRAME_BYTES } from "./frames.ts";
@@ -12,6 +18,7 @@ import {
   type GcMode,
   type Generation,
   GROWTH,
+  MIN_BUDGET,
   MIN_LARGE_BYTES,
   type Situation,
   skipsYoung,
@@ -21,12 +28,16 @@ import { collect, delayEngine, isEngineDelayed, isHeapSmall, lastRuns, NO_RUN, r
 const GENERATIONS = ["young", "full"] as const;
 /** After a search for collectable objects, wait this many times its duration. */
 const SCAN_PAUSE = 20;
+/** New collectable objects of this Store are checked in batches of at least this size, and this share of the others. */
+const MIN_BATCH_BYTES = 2 ** 20;
+const BATCHES = 16;
 /** If the timer is overdue by this much, the event loop is assumed to be blocked, and store calls poll instead. */
 const BLOCKED_LOOP_MS = 5;
+const STREAM_POLL_MS = 1000;
 
 /**
- * Reports the state of one Store to the policy, and runs the collections that it allows. Replaced versions, task
- * results and freed objects are *collectable*: their memory is released with their last ref or view.
+ * Reports the state of one Store to the policy, and runs the collections that it allows. Objects without a name or
+ * pin, and freed ones, are *collectable*: their memory is released with their last ref or view.
  */
 export class Governor {
   readonly mode: GcMode;
@@ -43,6 +54,9 @@ export class Governor {
   /** The same size when it was last compared with the budget. */
   #checkedBytes = 0;
   #isCheckDue = false;
+  /** The core counts no change for a new object. This Store counts one for each batch of its own, and sums the next. */
+  #ownChanges = 0;
+  #ownBytes = 0;
   /** Tracked per store, so that one full store can't use up the GC budget and make puts into another store fail. */
   readonly #last = { young: NO_RUN, full: NO_RUN };
   #failedLastResort = NO_RUN;
@@ -103,18 +117,19 @@ export class Governor {
         continue;
       this.#segment.check(this.#segment.core.plasmid_drain(this.#segment.at));
       result = attempt();
-      if (generation === "young") this.#futileYoung = Number(result < 0);
+      if (generation === "young") this.#futileYoung = result < 0 ? this.#futileYoung + 1 : 0;
       if (result >= 0) break;
       if (cause === "last-resort") this.#failedLastResort = { endedAt: now(), costMs: now() - begin };
     }
     return result;
   }
 
-  /** Runs a collection for dropped refs if it is due, and returns whether it was. */
-  collectRefs(generation: Generation, facts: Pick<Situation, "held" | "unshared">): boolean {
-    const hasRun = this.#collectIfDue(generation, "refs", facts);
-    if (hasRun) this.#segment.core.plasmid_drain(this.#segment.at);
-    return hasRun;
+  /** Releases the refs that the application has dropped recently, if the mode allows a collection. */
+  releaseDroppedRefs(): void {
+    const { core, at } = this.#segment;
+    // An in-process store learns of dropped refs through WeakRefs.
+    const generation = core.host === undefined || YOUNG_CLEARS_WEAK_REFS ? "young" : "full";
+    if (this.#collectIfDue(generation, "dropped", {})) core.plasmid_drain(at);
   }
 
   /** Asks all other threads and processes to collect. Unless `isUrgent`, requests that free nothing back off. */
@@ -122,13 +137,6 @@ export class Governor {
     const { core, at } = this.#segment;
     if (core.plasmid_collection_due(at) !== 1 && !isUrgent) return;
     core.plasmid_request_collection(at);
-    core.plasmid_collection_asked(at);
-  }
-
-  /** Suggests a young collection to all other threads and processes. */
-  hintOthers(): void {
-    const { core, at } = this.#segment;
-    core.plasmid_hint_collection(at);
     core.plasmid_collection_asked(at);
   }
 
@@ -160,6 +168,16 @@ export class Governor {
     this.#startTimer();
   }
 
+  /** Call when the application gets the only ref to a new object. */
+  addCollectable(bytes: number): void {
+    this.#ownBytes += bytes;
+    // A check visits all that this process holds, so the batches grow with that.
+    if (this.#ownBytes < Math.max(MIN_BATCH_BYTES, this.#held.bytes / BATCHES)) return;
+    this.#ownBytes = 0;
+    this.#ownChanges++;
+    this.pollSoon();
+  }
+
   /** Call when the application receives a large value. It may replace one that survived the last collection. */
   afterRead(): void {
     if (this.#retry !== "after-read") return;
@@ -176,6 +194,8 @@ export class Governor {
     const facts = () => ({ last: lastRuns, held: this.#held, since: this.#heldSince, futile: this.#futileFull });
     for (const generation of GENERATIONS) if (this.#collectIfDue(generation, cause, facts())) this.#measure(generation);
     const times = GENERATIONS.map(generation => this.#decide(generation, "collectable", facts()));
+    // What a stream's larger budget allows is due once the stream has ended, and no event reports that.
+    if (this.#held.budget > MIN_BUDGET && this.#held.bytes >= MIN_LARGE_BYTES) times.push(now() + STREAM_POLL_MS);
     this.#dueAt = Math.max(Math.min(...times), this.#nextScanAt);
     this.#startTimer();
   }
@@ -190,7 +210,7 @@ export class Governor {
     if (bytes < MIN_FRAME_BYTES || this.#viewed.has(key)) return;
     const wasDue = this.#isCheckDue;
     this.frames.add(bytes);
-    // A single object never uses up the budget, or every get of it would cause a collection.
+    // A single view never uses up the budget. Further ones of its object do, because each occupies a mapping.
     if (this.#viewed.add(key).size > 1) this.#viewedBytes += bytes;
     this.#isCheckDue = this.#hasViewed(1);
     if (this.frames.isFlowing) delayEngine(budgetOf(this.frames.frameBytes, this.#capacity));
@@ -251,12 +271,12 @@ export class Governor {
     if (this.#decide(generation, cause, facts, time) > time) return false;
     // This also serves a pending request. Clear it first, so that one that arrives during the collection is not lost.
     if (generation === "full") this.#segment.core.plasmid_collection_asked(this.#segment.at);
-    // Mode "never" still allows a young GC for revoked views. For an in-process store, only a full GC releases them.
+    // Mode "never" still allows a young GC for revoked views. An in-process store may need a full one instead.
     const { host } = this.#segment.core;
-    const needsFull = this.mode === "never" && host !== undefined;
+    const needsFull = host !== undefined && this.mode === "never";
     // What a WeakRef has returned stays alive until the turn ends, and a loop of puts may never end its turn. Views are
     // read through WeakRefs, and so are the buffers of an in-process store.
-    if (host !== undefined || (cause === "refs" && GUARDS_IO)) releaseKeptObjects();
+    if (host !== undefined || (cause === "write" && GUARDS_IO)) releaseKeptObjects();
     this.#last[generation] = collect(needsFull ? "full" : generation, cause);
     host?.releaseCollected();
     this.#resetViews();
@@ -285,7 +305,7 @@ export class Governor {
   }
 
   #readChanges(): void {
-    const changes = this.#segment.core.plasmid_collectable_changes(this.#segment.at);
+    const changes = this.#segment.core.plasmid_collectable_changes(this.#segment.at) + this.#ownChanges;
     if (changes === this.changes) return;
     this.changes = changes;
     if (this.mode === "auto") this.#dueAt = Math.min(this.#dueAt, this.#nextScanAt);

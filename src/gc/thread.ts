@@ -1,6 +1,6 @@
 // Runs the collections of this thread, whose stores all share one heap. No other module may force one.
 
-import { showValue, warnOnce } from "../base/arguments.ts";
+import { checkChoice } from "../base/arguments.ts";
 import type { Segment } from "../native/segment.ts";
 import {
   awaitCompiler,
@@ -48,9 +48,8 @@ export function register(segment: Segment, mode: GcMode): () => void {
 
 export function defaultMode(): GcMode {
   const given = (process.env.PLASMID_GC || "auto") as GcMode;
-  if (GC_MODES.includes(given)) return given;
-  warnOnce("PLASMID_GC", () => `PLASMID_GC is ${showValue(given)}, and is ignored. Use auto, on-pressure or never.`);
-  return "auto";
+  checkChoice(given, "PLASMID_GC", GC_MODES);
+  return given;
 }
 
 export function isHeapSmall(): boolean {

@@ -1,7 +1,8 @@
 import { EncodeError } from "../codec/wire/errors.ts";
+import { Gathered } from "../codec/wire/parts.ts";
 import { ItemFlag, SLOT_MAY_BE_DEAD } from "../native/code.ts";
 import { Exchange, Item, Span, setU64, u64 } from "../native/layout.ts";
-import { packRefs, packRefsToRead, REF_WORDS } from "../native/ref-id.ts";
+import { packRefs, REF_WORDS } from "../native/ref-id.ts";
 import { symbols } from "../native/symbols.ts";
 import { type Pointer, ptr } from "../runtime/core/ffi.ts";
 import type { ObjectRef, RefHome } from "./ref.ts";
@@ -36,8 +37,6 @@ export interface EncodedObject extends EncodedValue {
   name?: Uint8Array;
   /** Bits of `ItemFlag`. */
   flags: number;
-  /** Only the workers of a local pool read it. They call `shareId` themselves, so the ids of its refs are not shared yet. */
-  isForLocalPool?: true;
 }
 
 /** Returns the approximate payload size in bytes. */
@@ -96,7 +95,7 @@ export class Items {
       words[(at + Item.bufferCount) >> 2] = spans.length / (Span.size / 4);
     }
     if (object.references.length > 0) {
-      this.#point(words, at + Item.references, packContained(object));
+      this.#point(words, at + Item.references, packContained(object.references));
       words[(at + Item.referenceCount) >> 2] = object.references.length;
     }
     if (object.name !== undefined) {
@@ -132,11 +131,27 @@ export class Items {
       // The encoded value still records the length of a buffer that is now detached, so no reader could decode it.
       if (buffer.byteLength === 0 && (buffer.buffer as ArrayBuffer).detached)
         throw new EncodeError("a getter detached a buffer that was already encoded; put a copy of it", "$");
-      this.#point(spans, at + Span.address, buffer);
+      this.#point(spans, at + Span.address, object.flags & ItemFlag.GATHER ? this.#pieces(buffer) : buffer);
       setU64(spans, at + Span.bytes, buffer.byteLength);
       at += Span.size;
     }
     return spans;
+  }
+
+  #pieces(buffer: Uint8Array | Gathered): Uint32Array {
+    this.#alive.push(buffer);
+    const { sources, ranges } =
+      buffer instanceof Gathered ? buffer : { sources: [buffer], ranges: [0, 0, buffer.length] };
+    const addresses = sources.map(source => (source.length === 0 ? 0 : ptr(source)));
+    const pieces = allocateWords((ranges.length / 3) * Span.size);
+    for (let i = 0, at = 0; i < ranges.length; i += 3, at += Span.size) {
+      const source = ranges[i]!;
+      if (ranges[i + 1]! + ranges[i + 2]! > sources[source]!.length)
+        throw new EncodeError("a buffer was released while it was being stored; put the value again", "$");
+      setU64(pieces, at + Span.address, addresses[source]! + ranges[i + 1]!);
+      setU64(pieces, at + Span.bytes, ranges[i + 2]!);
+    }
+    return pieces;
   }
 
   #point(words: Uint32Array, field: number, array: Uint8Array | Uint32Array | Int32Array): void {
@@ -160,8 +175,8 @@ export class Items {
   }
 }
 
-function packContained({ references: refs, isForLocalPool }: EncodedObject): Int32Array {
-  const words = isForLocalPool ? packRefsToRead(refs) : packRefs(refs);
+function packContained(refs: readonly ObjectRef[]): Int32Array {
+  const words = packRefs(refs);
   for (let i = 0; i < refs.length; i++) {
     const { slot, mayBeDead, watcher } = refs[i]!;
     watcher?.onUse();

@@ -1,14 +1,12 @@
-import { checkOptions, showValue, warnOnce } from "../base/arguments.ts";
+import { checkOptions, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import type { Duration } from "../base/units/duration.ts";
 import { BORROW_REFERENCE, RETAIN_REFERENCE } from "../codec/wire/constants.ts";
 import { DEAD_ID_WORD } from "../native/code.ts";
 import { type PinName, REF_WORDS, type RefId } from "../native/ref-id.ts";
-import { shareId } from "../native/unshared-ids.ts";
 import { isOfClass, markClass } from "../runtime/modules/hot-reload.ts";
 import { fromHex, toHex } from "../runtime/values/hex.ts";
-import type { CachedViews } from "./cached-views.ts";
 
 /** The functions of a store that its refs call. */
 export interface RefHome {
@@ -20,8 +18,6 @@ export interface RefHome {
   pin(target: ObjectRef): void;
   /** Adds a pin that ends as `options` specify, and returns what identifies that pin. */
   pinFor(target: ObjectRef, options: ExportOptions): PinName;
-  /** Pins the object for `toJSON`, at most once per process. */
-  pinForJson(target: ObjectRef): void;
   /** Where the object was created, if the store is a node of a cluster. */
   originOf(target: ObjectRef): Origin | undefined;
   /** Gives a ref that has no store yet a hold on its object, unless that was freed or lost. */
@@ -67,8 +63,6 @@ export function parsedOriginOf(ref: ObjectRef): Origin | undefined {
 export interface ExportOptions {
   /** The pin expires after this many milliseconds, or after a time like `"1m"`. Default: no limit. */
   ttl?: Duration;
-  /** @deprecated Use `ttl`. */
-  ttlMs?: Duration;
   /**
    * `"process"`: the pin is released when this process exits, dies or closes the store. Default: it outlives the
    * process.
@@ -76,7 +70,9 @@ export interface ExportOptions {
   owner?: "process";
 }
 
-const EXPORT_OPTION_NAMES = new OptionNames<ExportOptions>("export", { ttl: "or Ms", owner: 1 });
+declare const VALUE: unique symbol;
+
+const EXPORT_OPTION_NAMES = new OptionNames<ExportOptions>("export", { ttl: 1, owner: 1 });
 
 const TEXT =
   /^plasmid:([0-9a-f]{8})([0-9a-f]{8})([0-9a-f]{8})([0-9a-f]{8})@([0-9]{1,10})(?:\/([0-9a-f]{16}))?(?:!([0-9]{1,10})\.([0-9a-f]{8})([0-9a-f]{8}))?$/;
@@ -89,24 +85,17 @@ const idBytes = new Uint8Array(16);
 const idWords = new DataView(idBytes.buffer);
 
 /**
- * Warns when a ref is passed to structured clone, which turns it into a plain object that no store accepts. Each ref has a
- * property that points to this guard, so cloning the ref runs the getter below.
+ * Each ref has a property with this value, so that structured clone throws instead of turning the ref into a plain object
+ * that no store accepts. Node.js quotes the description in its error.
  */
-const CLONE_GUARD: object = Object.defineProperty({}, "ref", {
-  enumerable: true,
-  get() {
-    const advice = "Send the text of ref.export({ ttl }), and pass it to store.parse() in the other thread.";
-    warnOnce("clone", () => `An ObjectRef was cloned or posted. The copy is a plain object, not a ref. ${advice}`);
-    return undefined;
-  },
-});
+const CLONE_GUARD = Symbol("an ObjectRef: send the text of ref.export({ ttl }), and pass it to store.parse()");
 
 function hex(word: number): string {
   return (word >>> 0).toString(16).padStart(8, "0");
 }
 
 /**
- * A reference that always identifies the same object. The object is not evicted while a ref bound to a store is alive.
+ * A reference that always identifies the same object. The object stays while a ref bound to a store is alive.
  * A stored value that contains a ref keeps that object alive too. `export()` turns a ref into a string for another
  * process. `using` releases the ref at the end of the block.
  *
@@ -117,10 +106,10 @@ function hex(word: number): string {
  * ```
  */
 export class ObjectRef<T = unknown> implements Disposable {
-  /** @deprecated Always undefined: it only carries the value's type. Read the value with `await store.get(ref)`. */
-  declare readonly value?: T;
+  /** Only carries the type of the value, which `await store.get(ref)` returns. @public */
+  declare readonly [VALUE]?: T;
   /** @internal */
-  readonly cloneGuard = CLONE_GUARD;
+  readonly cloneGuard: symbol = CLONE_GUARD;
   /** @internal The object's slot in the table. Only a hint. */
   slot: number;
   /** @internal The words of the id, as signed numbers. */
@@ -134,7 +123,6 @@ export class ObjectRef<T = unknown> implements Disposable {
   // These differ between refs to one object, so they are hidden from deep comparisons.
   #handle: ArrayBuffer | null;
   #home: RefHome | null;
-  #cachedViews: CachedViews | null = null;
   #mayBeDead = false;
   #watcher: RefWatcher | null = null;
 
@@ -175,16 +163,6 @@ export class ObjectRef<T = unknown> implements Disposable {
   /** @internal */
   set home(home: RefHome | null) {
     this.#home = home;
-  }
-
-  /** @internal Views from an earlier get, reused by the next. */
-  get cachedViews(): CachedViews | null {
-    return this.#cachedViews;
-  }
-
-  /** @internal */
-  set cachedViews(views: CachedViews | null) {
-    this.#cachedViews = views;
   }
 
   /**
@@ -236,7 +214,7 @@ export class ObjectRef<T = unknown> implements Disposable {
   export(options?: ExportOptions): string {
     checkOptions(options, "{ ttl: 60_000 }", EXPORT_OPTION_NAMES);
     const home = homeOf(this);
-    if (options?.ttl === undefined && options?.ttlMs === undefined && options?.owner === undefined) {
+    if (options?.ttl === undefined && options?.owner === undefined) {
       home.pin(this);
       return this.toString();
     }
@@ -245,15 +223,11 @@ export class ObjectRef<T = unknown> implements Disposable {
   }
 
   /**
-   * Returns the ref string for JSON. All `toJSON` calls in a process share one pin per object. After the process exits
-   * or closes the store, the object stays until nothing else can be evicted or spilled. Use `export` for a string that
-   * is guaranteed to stay valid.
+   * Returns the string of `toString`, which does not pin the object. Use `export` for a string that stays valid.
    *
-   * @throws the errors of `export`.
    * @example `const json = JSON.stringify({ features: ref });`
    */
   toJSON(): string {
-    homeOf(this).pinForJson(this);
     return this.toString();
   }
 
@@ -288,7 +262,7 @@ export class ObjectRef<T = unknown> implements Disposable {
    * ```ts
    * {
    *   using ref = store.put(rows, { name: "rows", replace: true });
-   * } // only the name refers to the object now
+   * } // only the name holds the object now
    * ```
    */
   [Symbol.dispose](): void {
@@ -350,8 +324,8 @@ export function refAt(
 }
 
 /** The reverse of `packRefs`. The refs retain nothing. */
-export function unpackRefs(words: ArrayLike<number>, home: RefHome | null = null): ObjectRef[] {
-  return Array.from({ length: words.length / REF_WORDS }, (_, i) => refAt(words, i * REF_WORDS, home));
+export function unpackRefs(words: ArrayLike<number>): ObjectRef[] {
+  return Array.from({ length: words.length / REF_WORDS }, (_, i) => refAt(words, i * REF_WORDS));
 }
 
 /** Returns another ref to the same object, which retains nothing. With a `slot` of 0, lookups go by the id alone. */
@@ -381,9 +355,7 @@ function unboundCopyOf(ref: ObjectRef): ObjectRef {
 }
 
 /** The id as 32 hexadecimal digits. */
-export function idText(id: RefId): string {
-  const { a, b, c, d } = id;
-  shareId(id);
+export function idText({ a, b, c, d }: RefId): string {
   idWords.setInt32(0, a);
   idWords.setInt32(4, b);
   idWords.setInt32(8, c);

@@ -1,9 +1,10 @@
 import { isTypedArray } from "node:util/types";
+import { deepFreeze, hasOwnClass } from "../codec/registry/freeze.ts";
 import { bufferOf, type DecodedViews } from "../codec/tables/decoded-views.ts";
 import { retainBytes } from "../native/views.ts";
 import { GUARDS_IO } from "../runtime/core/ffi.ts";
 import { now } from "../runtime/time/clock.ts";
-import { BUFFER_THRESHOLD } from "./object-codec.ts";
+import { BUFFER_THRESHOLD } from "./object-encoder.ts";
 
 /** V8 keeps arrays up to this size in its heap, and a buffer for each would multiply their memory. */
 const MAX_IN_HEAP_BYTES = 64;
@@ -22,6 +23,11 @@ export interface SharedValue {
   readonly arrays?: SharedArrays | undefined;
   /** Call once `value` will not be read again. */
   release?(): void;
+}
+
+/** Freezes the value of a `Current`. Instances are spared, because many libraries write to theirs during a query. */
+export function shareValue(value: unknown, views: DecodedViews): SharedValue {
+  return { value: deepFreeze(value, hasOwnClass), arrays: SharedArrays.of(views) };
 }
 
 /** The arrays in a value that several callers share. Any of them may transfer one, which empties it for all. */

@@ -2,9 +2,12 @@
  * What the layers above may do with a store besides calling its public methods: one interface per role.
  * `spec/layers.spec.ts` checks that they never touch `Store.internals`.
  */
+
 import type { Governor } from "../gc/governor.ts";
 import type { Segment } from "../native/segment.ts";
 import type { ObjectCodec } from "../object/object-codec.ts";
+import type { ObjectDecoder } from "../object/object-decoder.ts";
+import type { ObjectEncoder } from "../object/object-encoder.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import type { Inspector } from "./admin/inspector.ts";
 import type { Maintenance } from "./admin/maintenance.ts";
@@ -16,10 +19,10 @@ import type { Resolver } from "./read/resolver.ts";
 import type { SpilledObjects } from "./read/spilled-objects.ts";
 import type { Refs } from "./refs.ts";
 import type { SharedStructures } from "./shared/structures.ts";
+import type { SpaceReclaimer } from "./space/space-reclaimer.ts";
 import type { Store } from "./store.ts";
 import type { Updater } from "./update/updater.ts";
 import type { LockGate } from "./wait/lock-gate.ts";
-import type { SpaceReclaimer } from "./wait/space-reclaimer.ts";
 import type { WaitQueue } from "./wait/wait-queue.ts";
 import type { CachedObjects } from "./write/cached-objects.ts";
 import type { Drafts } from "./write/drafts.ts";
@@ -66,19 +69,13 @@ export function pendingOf(store: GatedStore): PendingObjects {
 }
 
 export interface ValueAccess {
-  readonly codec: Pick<
-    ObjectCodec,
-    | "encodeCopy"
-    | "preserve"
-    | "recording"
-    | "withEncoded"
-    | "withLongMessages"
-    | "wrapsValues"
-    | "decodeWith"
-    | "disallowUserCode"
-    | "importWith"
-    | "resolveOptions"
-  >;
+  readonly codec: Pick<ObjectCodec, "preserve" | "importWith"> & {
+    readonly encoder: Pick<ObjectEncoder, "encodeCopy" | "withEncoded">;
+    readonly decoder: Pick<
+      ObjectDecoder,
+      "recording" | "withLongMessages" | "decodeWith" | "disallowUserCode" | "resolveOptions"
+    >;
+  };
   readonly writer: Pick<Writer, "putAsync" | "putWhenFits" | "tryPut" | "requestedBytes">;
   readonly objectWriter: Pick<ObjectWriter, "tryWriteSmall">;
   readonly drafts: Pick<Drafts, "allocateBytes" | "allocateMessageAsync">;
@@ -111,7 +108,7 @@ export interface Attachment {
   readonly segment: Pick<Segment, "directory" | "spills" | "capacityMiB">;
   readonly gc: Pick<Governor, "mode" | "onRequest" | "collectAll">;
   readonly waits: Pick<WaitQueue, "poll" | "pollingOption" | "usesPoller">;
-  readonly pendingReads: Pick<PendingReads, "beforeBlocking">;
+  readonly pendingReads: Pick<PendingReads, "beforeBlocking" | "isReading">;
   readonly reclaimer: Pick<SpaceReclaimer, "progress" | "overflow" | "reuse">;
   readonly spilled: Pick<SpilledObjects, "copyWhenFull" | "readsFromDisk">;
   clusterNames: ClusterNames | undefined;

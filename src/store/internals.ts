@@ -1,19 +1,18 @@
-import { warnOnce } from "../base/arguments.ts";
 import type { Retirement } from "../base/arrays/retired.ts";
-import { StoreClosedError, StoreDestroyedError } from "../base/errors.ts";
+import { InvalidArgumentError, StoreClosedError, StoreDestroyedError } from "../base/errors.ts";
 import { Governor } from "../gc/governor.ts";
 import type { GcMode } from "../gc/policy.ts";
 import type { PinName } from "../native/ref-id.ts";
 import type { Segment } from "../native/segment.ts";
+import type { CodecSettings } from "../object/codec-settings.ts";
 import type { EncodedValue, ValueHome } from "../object/item.ts";
 import { releaseRef } from "../object/lease-rows.ts";
-import { type CodecSettings, ObjectCodec } from "../object/object-codec.ts";
+import { ObjectCodec } from "../object/object-codec.ts";
 import { addLocation } from "../object/parts.ts";
 import { type ExportOptions, isRefText, type ObjectRef, type Origin, weakCopyOf } from "../object/ref.ts";
 import { forgetStore } from "./admin/dropped-stores.ts";
 import type { Inspector } from "./admin/inspector.ts";
 import type { Maintenance } from "./admin/maintenance.ts";
-import { WriteWarnings } from "./admin/write-warnings.ts";
 import type { ClusterNames } from "./cluster-client/cluster-names.ts";
 import type { NodeAccess } from "./cluster-node/node-access.ts";
 import { PendingReads } from "./read/pending-reads.ts";
@@ -22,12 +21,12 @@ import type { RetiringReader } from "./read/retiring-reader.ts";
 import { SpilledObjects } from "./read/spilled-objects.ts";
 import { Refs } from "./refs.ts";
 import { SharedStructures } from "./shared/structures.ts";
+import { SpaceReclaimer, type SpaceSettings } from "./space/space-reclaimer.ts";
 import type { Target } from "./target.ts";
 import type { Updater } from "./update/updater.ts";
 import { LockGate } from "./wait/lock-gate.ts";
 import { poller } from "./wait/poller.ts";
 import { Readiness } from "./wait/readiness.ts";
-import { SpaceReclaimer, type SpaceSettings } from "./wait/space-reclaimer.ts";
 import { WaitQueue } from "./wait/wait-queue.ts";
 import { WakeLoop } from "./wait/wake-loop.ts";
 import { CachedObjects } from "./write/cached-objects.ts";
@@ -35,7 +34,6 @@ import { Drafts } from "./write/drafts.ts";
 import { Exports } from "./write/exports.ts";
 import { ObjectWriter } from "./write/object-writer.ts";
 import { PendingObjects } from "./write/pending-objects.ts";
-import { NO_CLUSTER_ADVICE } from "./write/publisher.ts";
 import { Writer } from "./write/writer.ts";
 
 export interface StoreSettings extends SpaceSettings {
@@ -65,7 +63,6 @@ export class StoreInternals implements ValueHome {
   readonly waits: WaitQueue;
   readonly reclaimer: SpaceReclaimer;
   readonly gc: Governor;
-  readonly warnings: WriteWarnings;
   /** Set if the store was opened through a connection to a cluster node. */
   clusterNames: ClusterNames | undefined;
   /** Makes `Store.close` a no-op. */
@@ -82,37 +79,32 @@ export class StoreInternals implements ValueHome {
     this.segment = segment;
     this.codec = new ObjectCodec(segment, this, settings.codec);
     this.refs = new Refs(segment, this);
-    this.warnings = new WriteWarnings(segment);
     this.lock = new LockGate(segment, store);
     this.waits = new WaitQueue(segment, this.lock, settings.polling, closed => this.#endedError(closed));
     this.gc = new Governor(segment, settings.gc);
-    const { codec, refs, warnings, waits, gc } = this;
+    const { codec, refs, waits, gc } = this;
     const reclaimer = new SpaceReclaimer(segment, waits, gc, settings);
     this.reclaimer = reclaimer;
     this.spilled = new SpilledObjects(segment, codec, reclaimer);
-    this.resolver = new Resolver(segment, codec, refs, warnings, this, this.spilled, gc);
+    this.resolver = new Resolver(segment, codec, refs, this, this.spilled, gc);
     this.pendingReads = new PendingReads(segment, this.resolver, new Readiness(segment, refs), waits, gc);
     this.objectWriter = new ObjectWriter(this);
     this.writer = new Writer(segment, codec, refs, reclaimer, this.objectWriter);
     this.pending = new PendingObjects(this, this.objectWriter);
     this.drafts = new Drafts(segment, codec, refs, reclaimer, gc);
     this.exports = new Exports(segment, refs, reclaimer);
-    this.#wakeLoop = new WakeLoop(segment, waits, warnings, gc, last => {
-      // Print directly: `process.emitWarning` needs another event loop iteration, and there is none at exit.
-      warnings.flush(console.error);
-      if (last) this.close();
-    });
+    this.#wakeLoop = new WakeLoop(segment, waits, gc, () => this.close());
     waits.attach(this.#wakeLoop);
   }
 
-  /** Returns `clusterNames` if a read has the option `anywhere`. Without a cluster, the read uses the local name. */
+  /** Returns `clusterNames` if a call has the option `anywhere`. @throws InvalidArgumentError without a cluster */
   clusterNamesFor(options: { anywhere?: boolean } | undefined): ClusterNames | undefined {
     if (!options?.anywhere) return undefined;
     if (this.clusterNames === undefined)
-      warnOnce(
-        "anywhere",
-        () =>
-          `The option \`anywhere\` is ignored, because this store has no connection to a cluster. To read published names, ${NO_CLUSTER_ADVICE}.`,
+      throw new InvalidArgumentError(
+        "`anywhere` needs a connection to a cluster",
+        { store: this.name },
+        'use the store of connect() from "plasmid-store/cluster", or of Pool.connect()',
       );
     return this.clusterNames;
   }
@@ -157,8 +149,8 @@ export class StoreInternals implements ValueHome {
   /** Creates the reader for one `current` or `follow` with the option `retireAfter`. */
   retiringReader(name: string, retirement: Retirement): RetiringReader {
     const { RetiringReader } = require("./read/retiring-reader.ts") as typeof import("./read/retiring-reader.ts");
-    const { segment, codec, refs, warnings, spilled, gc } = this;
-    const resolver = new Resolver(segment, codec, refs, warnings, this, spilled, gc, true);
+    const { segment, codec, refs, spilled, gc } = this;
+    const resolver = new Resolver(segment, codec, refs, this, spilled, gc, true);
     return new RetiringReader(this, resolver, name, retirement);
   }
 
@@ -169,10 +161,6 @@ export class StoreInternals implements ValueHome {
 
   pinFor(target: ObjectRef, options: ExportOptions): PinName {
     return this.exports.pin(target, options);
-  }
-
-  pinForJson(target: ObjectRef): void {
-    this.exports.pinShared(target);
   }
 
   retain(target: ObjectRef): void {
@@ -200,7 +188,6 @@ export class StoreInternals implements ValueHome {
   close(): void {
     if (this.closed) return;
     poller.remove(this.#wakeLoop);
-    this.warnings.flush();
     this.closed = true;
     forgetStore(this.segment);
     this.gc.close();

@@ -1,13 +1,12 @@
 import { resolve } from "node:path";
-import { checkChoice, checkInteger, showValue, warnOnce } from "../base/arguments.ts";
+import { checkChoice, checkInteger, checkOptions, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { memoryLimit } from "../base/system/memory.ts";
 import { type Duration, wholeMsOption } from "../base/units/duration.ts";
 import { parseSize, type Size } from "../base/units/size.ts";
 import type { Callable, Name } from "../codec/classes/callable.ts";
-import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
-import type { StoredFormat } from "../codec/wire/header.ts";
+import { checkResolveOptions } from "../codec/classes/resolver.ts";
 import { GC_MODES, type GcMode } from "../gc/policy.ts";
 import { defaultMode } from "../gc/thread.ts";
 import { isInProcess } from "../native/backend.ts";
@@ -26,8 +25,6 @@ const MAX_DEFAULT_PRIVATE_BYTES = 2 ** 30;
 export interface SpillOptions {
   /** One to eight absolute paths of at most 255 bytes; no default. The store creates a private subdirectory in each. */
   directories?: string | readonly string[];
-  /** @deprecated Use `directories`. This alias remains supported. */
-  folders?: string | readonly string[];
   /** Maximum total size of the spill files, in bytes or as a string. 1/16 is reserved for compaction. Default: none. */
   limit?: Size;
   /**
@@ -46,8 +43,8 @@ export interface CreationDefaults {
 
 /**
  * Options for `Store.open`. `capacity`, `maxObjects`, `maxClients`, `lifetime`, `eviction` and `spill` belong to the
- * store: each is set by the first process that states it, even if the store already exists. Stating another `capacity`
- * or `spill` after that throws. Any other of these options that does not apply causes a warning.
+ * store: each is set by the first process that states it, even if the store already exists. Stating another `capacity`,
+ * `lifetime` or `spill` after that throws. Any other of these options that does not apply causes a warning.
  */
 export interface OpenOptions {
   /**
@@ -71,8 +68,8 @@ export interface OpenOptions {
   /** `"explicit"` (default): until `Store.destroy`. `"last-close"`: until its last process closes it or exits. */
   lifetime?: "explicit" | "last-close";
   /**
-   * Eviction policy for unreferenced objects. `"sieve"` (default) approximates LRU, and reads take no lock. `"lru"` is
-   * exact, but every read of an unreferenced object takes the store's lock, which scales poorly across processes.
+   * Eviction policy for objects with `pin: false`. `"sieve"` (default) approximates LRU, and reads take no lock. `"lru"`
+   * is exact, but every read of an evictable object takes the store's lock, which scales poorly across processes.
    */
   eviction?: "sieve" | "lru";
   /**
@@ -81,20 +78,18 @@ export interface OpenOptions {
    * makes progress does not count. Releasing a ref or a view is postponed until the lock is free, instead of waiting.
    */
   lockTimeout?: Duration;
-  /** @deprecated Use `lockTimeout`. */
-  lockTimeoutMs?: Duration;
   /**
    * How long a synchronous put may block for space, in milliseconds or as a string like `"1s"`. Default: 100, or up to
    * 3,000 while other processes garbage collect old versions or dropped refs. With 0, a put never waits for them,
    * even to reuse their pages.
    */
   fullTimeout?: Duration;
-  /** @deprecated Use `fullTimeout`. */
-  fullTimeoutMs?: Duration;
   /**
-   * When this Store may force a garbage collection, which pauses the thread. `"auto"`: when a writer waits for space, or
-   * old versions take a lot of memory. `"on-pressure"`: only when a writer waits. `"never"`: a put may fail although
-   * only garbage is in its way. Default: `PLASMID_GC`, or `"auto"`.
+   * When this Store may force a garbage collection, which pauses the thread. `"on-pressure"`: when a call waits for
+   * space, or for an idle actor's resources. `"auto"`: also when garbage takes a lot of memory, and to find dropped
+   * actors and streams. `"never"`: a put may fail although only garbage is in its way. But once the Store has retired
+   * arrays (`retireAfter`) or, on Node.js, ended a draft or a lease of arrays, even `"never"` collects when a call waits
+   * for space, because nothing else releases them. Default: `PLASMID_GC`, or `"auto"`.
    */
   gc?: "auto" | "on-pressure" | "never";
   /**
@@ -104,8 +99,8 @@ export interface OpenOptions {
   polling?: boolean;
   /**
    * Maximum total size of this process's objects, in bytes or as a string like `"256MiB"`. A put that exceeds it first
-   * evicts this process's unreferenced objects, then throws StoreFullError. Default: none. Set by the first Store that
-   * a process opens on the store.
+   * evicts this process's objects with `pin: false`, then throws StoreFullError. Default: none. Set by the first Store
+   * that a process opens on the store.
    */
   quota?: Size;
   /**
@@ -139,20 +134,14 @@ export interface OpenOptions {
    */
   identity?: boolean;
   /**
-   * The newest message format that this Store writes. Lower it only for readers of older releases, as "Upgrading" in
-   * the manual describes. Versions of a collection share their bytes only in format 3.
-   * Default: `PLASMID_MESSAGE_FORMAT`, or 3.
-   */
-  format?: StoredFormat;
-  /**
    * Records the source line that created each of this Store's last 65,536 objects, for `objects()` and `usage()`. Adds
    * a few microseconds to each put. Default: false.
    */
   callSites?: boolean;
   /**
-   * What happens on a write through a view. `"copy"` (default): the process gets a warning and private pages, so only
-   * it sees the write. `"trap"`: the process is terminated with a message naming the object. Once set, `"trap"` applies
-   * to every Store that this process has open on the store.
+   * What happens on a write through a view. `"copy"` (default): that read gets private pages, so no other sees the
+   * write. `"trap"`: the process is terminated with a message naming the object. Once set, `"trap"` applies to every
+   * Store that this process has open on the store.
    */
   readonly?: "copy" | "trap";
   /**
@@ -174,7 +163,10 @@ export interface OpenOptions {
   checksum?: boolean;
   /** Throws StoreNotFoundError instead of creating the store. Default: false. */
   mustExist?: boolean;
-  /** Converts a store in an older format if no process has it open. If false, throws VersionError. Default: true. */
+  /**
+   * Takes over the store of an earlier release if no process has it open, after which that release cannot open it. If
+   * false, throws VersionError instead. Default: true.
+   */
   convert?: boolean;
 }
 
@@ -185,61 +177,63 @@ export const STORE_OPTION_NAMES = new OptionNames<OpenOptions>("Store.open", {
   directory: 1,
   lifetime: 1,
   eviction: 1,
-  lockTimeout: "or Ms",
-  fullTimeout: "or Ms",
+  lockTimeout: 1,
+  fullTimeout: 1,
   gc: 1,
-  polling: 1,
+  polling: "boolean",
   quota: 1,
   spill: 1,
-  overflow: 1,
-  code: 1,
+  overflow: "boolean",
+  code: "boolean",
   resolve: 1,
   imports: 1,
   unknown: 1,
-  identity: 1,
-  format: 1,
-  callSites: 1,
+  identity: "boolean",
+  callSites: "boolean",
   readonly: 1,
   privateViews: 1,
   copyThreads: 1,
-  checksum: 1,
-  mustExist: 1,
-  convert: 1,
+  checksum: "boolean",
+  mustExist: "boolean",
+  convert: "boolean",
 });
 
-const SPILL_OPTION_NAMES = new OptionNames<SpillOptions>(
-  "spill",
-  { directories: 1, folders: 1, limit: 1, fileBytes: 1 },
-  { directory: 'Did you mean "directories"?' },
-);
+const SPILL_OPTION_NAMES = new OptionNames<SpillOptions>("spill", { directories: 1, limit: 1, fileBytes: 1 });
 
-const PUT_NAMES = { replace: 1, pin: 1, anywhere: 1, identity: 1 } as const;
+const PUT_NAMES = { replace: "boolean", pin: 1, identity: "boolean" } as const;
 
 /** The keys of `WaitOptions`, which belongs to a higher layer. */
-type WaitNames = Record<"timeout" | "timeoutMs" | "signal", unknown>;
+type WaitNames = Record<"timeout" | "signal", unknown>;
 
 export const NO_TTL = {
   ttl: "A store's objects do not expire. For values that do, use Cache from plasmid-store/cache.",
 };
 
+/** A call that does not wait could not report that another node has the name, or that the cluster is unreachable. */
+const LOCAL_HINTS = { ...NO_TTL, anywhere: "To publish a name across a cluster, use putAsync." };
+
 /** The hints of a synchronous method whose asynchronous counterpart is `other`. */
 export function syncHints(other: string): Record<string, string> {
   const advice = `To wait for space, use ${other}.`;
-  return { ...NO_TTL, timeout: advice, signal: advice };
+  return { ...LOCAL_HINTS, timeout: advice, signal: advice };
 }
 
 export const PUT_OPTION_NAMES = new OptionNames<PutOptions>("put", { name: 1, ...PUT_NAMES }, syncHints("putAsync"));
-export const PUT_ASYNC_OPTION_NAMES = PUT_OPTION_NAMES.extend<PutOptions & WaitNames>(
+export const PUT_ASYNC_OPTION_NAMES = PUT_OPTION_NAMES.extend<PutOptions & PublishOptions & WaitNames>(
   "putAsync",
-  { timeout: "or Ms", signal: 1 },
+  { anywhere: "boolean", timeout: 1, signal: 1 },
   NO_TTL,
 );
 export const ALLOCATE_OPTION_NAMES = PUT_OPTION_NAMES.extend("allocate", {}, syncHints("allocateAsync"));
-export const ALLOCATE_ASYNC_OPTION_NAMES = PUT_ASYNC_OPTION_NAMES.extend("allocateAsync", {});
+export const ALLOCATE_ASYNC_OPTION_NAMES = PUT_OPTION_NAMES.extend<PutOptions & WaitNames>(
+  "allocateAsync",
+  { timeout: 1, signal: 1 },
+  LOCAL_HINTS,
+);
 export const PUT_MANY_OPTION_NAMES = new OptionNames<Omit<PutOptions, "name"> & { names?: unknown }>(
   "putMany",
   { names: 1, ...PUT_NAMES },
-  NO_TTL,
+  LOCAL_HINTS,
 );
 
 /** Converts options to the core's settings. @throws InvalidArgumentError if an option is out of range. */
@@ -249,7 +243,8 @@ export function openSettings(options: OpenOptions & CreationDefaults): OpenSetti
   if (eviction !== undefined) checkChoice(eviction, "eviction", ["sieve", "lru"]);
   checkChoice(readonly, "readonly", ["copy", "trap"]);
   return {
-    capacity: options.capacity === undefined ? (defaults?.capacity ?? 0) : parseSize(options.capacity, "capacity"),
+    capacity:
+      positiveSize("capacity", options.capacity, "the capacity of the existing store") || (defaults?.capacity ?? 0),
     maxObjects: integerOption(options, "maxObjects", 16, 2 ** 30) || (defaults?.maxObjects ?? 0),
     maxClients: integerOption(options, "maxClients", 1, 1024) || (defaults?.maxClients ?? 0),
     lockTimeoutMs: wholeMsOption(options, "lockTimeout", 1, MAX_TIMEOUT_MS) ?? 0,
@@ -271,10 +266,21 @@ export function openSettings(options: OpenOptions & CreationDefaults): OpenSetti
   };
 }
 
+/**
+ * Copies the options of `Store.open` from those of a function that opens a store only after it has started workers or
+ * reached a server, so that an invalid one fails before that. @throws InvalidArgumentError
+ */
+export function storeOptionsOf(options: OpenOptions): OpenOptions {
+  const own = STORE_OPTION_NAMES.pick(options);
+  for (const check of [openSettings, checkResolveOptions, fullTimeoutOf, privateViewsOf, gcModeOf, copyThreadsOf])
+    check(own);
+  return own;
+}
+
 function spillOf({ spill }: OpenOptions): SpillSettings | undefined {
   if (spill === undefined || spill === null) return undefined;
   const given: SpillOptions = typeof spill === "string" || isList(spill) ? { directories: spill } : spill;
-  SPILL_OPTION_NAMES.check(given);
+  checkOptions(given, '{ directories: ["/var/spill"] }', SPILL_OPTION_NAMES);
   const directories = directoriesOf(given);
   checkDistinct(directories);
   return {
@@ -284,15 +290,7 @@ function spillOf({ spill }: OpenOptions): SpillSettings | undefined {
   };
 }
 
-function directoriesOf({ directories, folders }: SpillOptions): readonly string[] {
-  if (directories !== undefined && folders !== undefined) {
-    throw new InvalidArgumentError(
-      "spill has both directories and folders",
-      {},
-      "use only directories; folders is its deprecated alias",
-    );
-  }
-  const given = directories ?? folders;
+function directoriesOf({ directories: given }: SpillOptions): readonly string[] {
   const list = typeof given === "string" ? [given] : given;
   const bad = Array.isArray(list) ? list.findIndex(isInvalidPath) : -1;
   if (Array.isArray(list) && bad < 0 && list.length > 0 && list.length <= MAX_DIRECTORIES) return list;
@@ -336,12 +334,8 @@ export function gcModeOf({ gc = defaultMode() }: OpenOptions): GcMode {
   return gc;
 }
 
-/** @throws InvalidArgumentError if `polling` is not a boolean. */
-export function pollingOf({
-  polling = !/^(0|false|off)$/.test(process.env.PLASMID_POLLING ?? ""),
-}: OpenOptions): boolean {
-  if (typeof polling === "boolean") return polling;
-  throw new InvalidArgumentError(`polling is ${showValue(polling)}`, {}, "use true or false");
+export function pollingOf({ polling }: OpenOptions): boolean {
+  return polling ?? !/^(0|false|off)$/.test(process.env.PLASMID_POLLING ?? "");
 }
 
 /** Returns the `privateViews` limit in bytes, if it is set. @throws InvalidArgumentError if it is not a size. */
@@ -352,34 +346,6 @@ export function privateViewsOf({ privateViews }: OpenOptions): number | undefine
 export function defaultPrivateViews(memory = memoryLimit()): number {
   if (isInProcess()) return 0; // in-process views cannot be moved
   return Math.min(MAX_DEFAULT_PRIVATE_BYTES, Math.floor(memory / 8));
-}
-
-/** Only warns about an invalid `format`, because earlier releases ignored a property with this name. */
-export function messageFormatOf({ format }: OpenOptions): StoredFormat {
-  const given = format ?? (process.env.PLASMID_MESSAGE_FORMAT || ENVELOPE_FORMAT);
-  if (given === 1 || given === "1") return 1;
-  if (given === 2 || given === "2") return 2;
-  if (given !== 3 && given !== "3") {
-    const name = format === undefined ? "PLASMID_MESSAGE_FORMAT" : "format";
-    warnOnce(name, () => `${name} is ${showValue(given)}, and is ignored. Use 1, 2 or 3.`);
-  }
-  return ENVELOPE_FORMAT;
-}
-
-/** Only warns about invalid values, because earlier releases ignored properties with these names. */
-export function classOptionsOf(options: OpenOptions): Pick<OpenOptions, "resolve" | "imports" | "unknown"> {
-  const checked = <K extends keyof OpenOptions>(name: K, isValid: boolean, advice: string) => {
-    if (isValid || options[name] === undefined) return options[name];
-    warnOnce(name, () => `${name} is ${showValue(options[name])}, and is ignored. Pass ${advice}.`);
-    return undefined;
-  };
-  const { resolve: find, imports, unknown } = options;
-  const areStrings = Array.isArray(imports) && imports.every(specifier => typeof specifier === "string");
-  return {
-    resolve: checked("resolve", typeof find === "function", "a function"),
-    imports: checked("imports", areStrings, "an array of specifiers"),
-    unknown: checked("unknown", unknown === "keep" || unknown === "refuse", '"keep" or "refuse"'),
-  };
 }
 
 /** Returns 0 if the option is not set. @throws InvalidArgumentError if it is out of range. */
@@ -397,7 +363,7 @@ function integerOption(options: OpenOptions, name: IntegerOption, min: number, m
 /**
  * Options for storing an object.
  *
- * @example `store.put(rows, { name: "rows", replace: true, pin: "name" });`
+ * @example `store.put(rows, { name: "rows", replace: true });`
  */
 export interface PutOptions {
   /** Binds the object to this name: any string of 1 to 512 UTF-8 bytes except a ref string. Default: no name. */
@@ -408,18 +374,27 @@ export interface PutOptions {
    */
   replace?: boolean;
   /**
-   * `true` pins the object until `unpin` or `free`, even after all processes exit. `"name"` pins it for as long as the
-   * name is bound to it; a replacement does not inherit the pin. Default: false.
+   * By default, a named object stays until it is freed or its name is bound to another (`"name"`), and an unnamed one
+   * while a ref, view, pin or container holds it. `false`: it stays after that too, but a full store evicts it. `true`:
+   * it stays until `unpin` or `free`, even if it is replaced.
    */
   pin?: boolean | "name";
-  /**
-   * Publishes the name cluster-wide, so that `get(name, { anywhere: true })` finds it on every node. Requires a store
-   * from `connect` in `plasmid-store/cluster`, or from `Pool.connect`. Default: false.
-   */
-  anywhere?: boolean;
   /**
    * Preserves shared objects and cycles. With false, the put is faster, but an object that occurs twice is stored twice,
    * and a cycle throws EncodeError. Default: the option of `Store.open`, which is true by default.
    */
   identity?: boolean;
+}
+
+/**
+ * The option of `putAsync` for clusters.
+ *
+ * @example `const options: PublishOptions = { anywhere: true };`
+ */
+export interface PublishOptions {
+  /**
+   * Publishes the name cluster-wide, so that `get(name, { anywhere: true })` finds it on every node. Requires a store
+   * from `connect` in `plasmid-store/cluster`, or from `Pool.connect`. Default: false.
+   */
+  anywhere?: boolean;
 }

@@ -1,4 +1,4 @@
-import { showValue, warnOnce } from "../base/arguments.ts";
+import { showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { PEERS_ADVICE } from "../base/package-root.ts";
 import { Code } from "../native/code.ts";
@@ -12,7 +12,6 @@ import { isOfOtherCopy } from "../runtime/modules/hot-reload.ts";
 import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { checkObjectName } from "./name.ts";
 import { Origins } from "./remote/origins.ts";
-import { RecentFrees } from "./remote/recent-frees.ts";
 import { RemoteRows, remoteRef } from "./remote/remote-refs.ts";
 import { formatTarget, type Target, targetFailure, targetOf } from "./target.ts";
 
@@ -23,7 +22,6 @@ export class Refs {
   readonly #home: RefHome;
   #name: string | undefined;
   #nameBytes = 0;
-  #recentFrees: RecentFrees | undefined;
 
   constructor(segment: Segment, home: RefHome) {
     this.#segment = segment;
@@ -206,33 +204,10 @@ export class Refs {
   }
 
   free(target: Target): boolean {
-    const { core, at, byRef } = this.#segment;
-    this.#holdIfRemote(target);
-    const code = this.tryCall(target, byRef.free);
-    // Warn if the name is only reserved by an unsealed draft: it looks taken, but there is nothing to free yet.
-    if (
-      code === Code.NOT_FOUND &&
-      typeof target === "string" &&
-      core.plasmid_is_reserved(at, this.writeName(target)) === 1
-    )
-      warnOnce(
-        "free",
-        () => `free(${formatTarget(target)}) does nothing, because a draft has reserved that name. Abort the draft.`,
-      );
+    const code = this.tryCall(target, this.#segment.byRef.free);
     if (code === Code.NOT_FOUND || code === Code.FREED || code === Code.LOST) return false;
     if (code < 0) throw this.#segment.failure(code, formatTarget(target));
     return true;
-  }
-
-  // Holds a remote object's entry in `RecentFrees`. Only parsed refs need this; the server knows about all others.
-  #holdIfRemote(given: Target): void {
-    const target = targetOf(given, this.#home);
-    const origin = typeof target === "string" ? undefined : parsedOriginOf(target);
-    if (origin === undefined || origin.node === this.origins.id) return;
-    const held = this.tryHold(this.tryBind(target as ObjectRef));
-    if (held === undefined) return;
-    this.#recentFrees ??= new RecentFrees();
-    this.#recentFrees.add(held);
   }
 
   /**

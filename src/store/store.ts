@@ -1,14 +1,14 @@
-import { checkOptions, showValue, throwPrivateConstructor, warnOnce } from "../base/arguments.ts";
-import type { HolderSummary } from "../base/errors.ts";
+import { checkOptions, showValue, throwPrivateConstructor } from "../base/arguments.ts";
+import { type HolderSummary, InvalidArgumentError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { isThisProcess } from "../base/system/process-id.ts";
 import type { Size } from "../base/units/size.ts";
+import { checkResolveOptions } from "../codec/classes/resolver.ts";
 import { DecodedViews } from "../codec/tables/decoded-views.ts";
 import { Segment } from "../native/segment.ts";
-import type { CodecMode } from "../object/object-codec.ts";
+import type { CodecMode } from "../object/codec-settings.ts";
 import { localText, ObjectRef } from "../object/ref.ts";
-import { GUARDS_IO } from "../runtime/core/ffi.ts";
 import { hotReloads, markClass } from "../runtime/modules/hot-reload.ts";
 import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { CallSites, callerOf } from "./admin/call-sites.ts";
@@ -30,15 +30,14 @@ import {
   ALLOCATE_ASYNC_OPTION_NAMES,
   ALLOCATE_OPTION_NAMES,
   type CreationDefaults,
-  classOptionsOf,
   copyThreadsOf,
   fullTimeoutOf,
   gcModeOf,
-  messageFormatOf,
   type OpenOptions,
   PUT_ASYNC_OPTION_NAMES,
   PUT_MANY_OPTION_NAMES,
   PUT_OPTION_NAMES,
+  type PublishOptions,
   type PutOptions,
   pollingOf,
   privateViewsOf,
@@ -53,13 +52,7 @@ import { PUT_ASYNC_TIMEOUT_MS } from "./timeouts.ts";
 import type { UpdateOptions } from "./update/update-options.ts";
 import { SUBSCRIBE_OPTION_NAMES, type SubscribeOptions, Subscription } from "./wait/subscription.ts";
 import type { GetOptions } from "./wait/wait-options.ts";
-import {
-  checkSignal,
-  checkTimeout,
-  checkWaitOptions,
-  type WaitOptions,
-  withSpaceTimeout,
-} from "./wait/wait-options.ts";
+import { checkSignal, timeoutOf, type WaitOptions, withSpaceTimeout } from "./wait/wait-options.ts";
 import type { Draft, View, ViewConstructor } from "./write/draft.ts";
 import type { DraftLayout, ViewsOf } from "./write/draft-layout.ts";
 import { parseDraftRequest } from "./write/draft-request.ts";
@@ -69,14 +62,16 @@ import type { Writer } from "./write/writer.ts";
 type GetSyncOptions = Omit<WaitOptions, "signal">;
 
 const PUT_OPTIONS = '{ name: "rows" }';
+const WAIT_OPTIONS = "{ timeout: 5000 }";
 const DIRECTORY_OPTIONS = '{ directory: "/run/team" }';
-const GET_OPTION_NAMES = new OptionNames<GetOptions>("get", { timeout: "or Ms", signal: 1, anywhere: 1 });
-const GET_SYNC_OPTION_NAMES = new OptionNames<GetSyncOptions>("getSync", { timeout: "or Ms" });
+const GET_OPTION_NAMES = new OptionNames<GetOptions>("get", { timeout: 1, signal: 1, anywhere: "boolean" });
+const GET_SYNC_OPTION_NAMES = new OptionNames<GetSyncOptions>("getSync", { timeout: 1 });
 const CURRENT_OPTION_NAMES = new OptionNames<CurrentOptions>("current", {
-  anywhere: 1,
+  anywhere: "boolean",
   retireAfter: 1,
-  unsafeReuse: 1,
+  unsafeReuse: "boolean",
 });
+const FOLLOW_OPTION_NAMES = CURRENT_OPTION_NAMES.extend<FollowOptions>("follow", { signal: 1, whenUnbound: 1 });
 const WAIT_OPTION_NAMES = GET_SYNC_OPTION_NAMES.extend<WaitOptions & { count?: number }>("wait", {
   signal: 1,
   count: 1,
@@ -84,7 +79,7 @@ const WAIT_OPTION_NAMES = GET_SYNC_OPTION_NAMES.extend<WaitOptions & { count?: n
 const DESTROY_OPTION_NAMES = new OptionNames<{ directory?: string }>("Store.destroy", { directory: 1 });
 const LIST_OPTION_NAMES = DESTROY_OPTION_NAMES.extend("Store.list", {});
 const OBJECTS_OPTION_NAMES = new OptionNames<{ after?: string }>("objects", { after: 1 });
-const PARSE_OPTION_NAMES = new OptionNames<{ adopt?: boolean }>("parse", { adopt: 1 });
+const PARSE_OPTION_NAMES = new OptionNames<{ adopt?: boolean }>("parse", { adopt: "boolean" });
 
 /** State for `follow` and `current`. As a field, it would exceed JavaScriptCore's inline slots and slow all reads. */
 const followed = new WeakMap<Store, Following>();
@@ -156,8 +151,9 @@ export class Store implements Disposable {
    * `mustExist`), PlatformError, SystemError.
    * @example `using models = Store.open("models", { capacity: "128MiB" });`
    */
-  static open(name: string, options?: OpenOptions): Store {
-    checkOptions(options, '{ capacity: "64MiB" }', STORE_OPTION_NAMES);
+  static open(name: string, options?: OpenOptions): Store;
+  static open(name: string, options?: OpenOptions, list?: unknown): Store {
+    checkOptions(options, '{ capacity: "64MiB" }', STORE_OPTION_NAMES, list !== undefined);
     return Store.#open(name, options ?? {}, options?.code === true ? "code" : "values");
   }
 
@@ -166,8 +162,9 @@ export class Store implements Disposable {
   }
 
   static #open(name: string, options: OpenOptions, mode: CodecMode): Store {
-    const classes = classOptionsOf(options);
-    const codec = { mode, identity: options.identity !== false, format: messageFormatOf(options), classes };
+    checkResolveOptions(options);
+    const classes = { resolve: options.resolve, imports: options.imports, unknown: options.unknown };
+    const codec = { mode, identity: options.identity !== false, classes };
     const settings = {
       codec,
       fullTimeoutMs: fullTimeoutOf(options),
@@ -200,8 +197,9 @@ export class Store implements Disposable {
    * Store.destroy("scratch");
    * ```
    */
-  static destroy(name: string, options?: { directory?: string }): void {
-    checkOptions(options, DIRECTORY_OPTIONS, DESTROY_OPTION_NAMES);
+  static destroy(name: string, options?: { directory?: string }): void;
+  static destroy(name: string, options?: { directory?: string }, list?: unknown): void {
+    checkOptions(options, DIRECTORY_OPTIONS, DESTROY_OPTION_NAMES, list !== undefined);
     Segment.destroy(directoryOf(options), checkStoreName(name));
   }
 
@@ -239,11 +237,10 @@ export class Store implements Disposable {
    * FreedError, ObjectLostError, NotSealedError for a contained ref, unless it was read from a stored value or a collection.
    * @example `const ref = store.put({ rows: new Float64Array(1000), made: new Date() }, { name: "latest" });`
    */
-  put<T>(value: T, options?: PutOptions): ObjectRef<T> {
-    if (options !== undefined) checkOptions(options, PUT_OPTIONS, PUT_OPTION_NAMES);
-    const publish = options?.anywhere ? publisherOf(this.#internals, options) : undefined;
+  put<T>(value: T, options?: PutOptions): ObjectRef<T>;
+  put<T>(value: T, options?: PutOptions, list?: unknown): ObjectRef<T> {
+    if (options !== undefined) checkOptions(options, PUT_OPTIONS, PUT_OPTION_NAMES, list !== undefined);
     const ref = this.#writer.put(value, options ?? undefined);
-    if (publish !== undefined) publish.inBackground(ref);
     this.#callSites?.recordCaller(localText(ref), this.put);
     return ref as ObjectRef<T>;
   }
@@ -257,20 +254,21 @@ export class Store implements Disposable {
   putMany<T>(
     values: readonly T[],
     options?: Omit<PutOptions, "name"> & { names?: readonly (string | undefined)[] },
+  ): ObjectRef<T>[];
+  putMany<T>(
+    values: readonly T[],
+    options?: Omit<PutOptions, "name"> & { names?: readonly (string | undefined)[] },
+    list?: unknown,
   ): ObjectRef<T>[] {
-    checkOptions(options, '{ names: ["x", "y"] }', PUT_MANY_OPTION_NAMES);
+    checkOptions(options, '{ names: ["x", "y"] }', PUT_MANY_OPTION_NAMES, list !== undefined);
     const { names = [], ...rest } = options ?? {};
     if (names !== null && !Array.isArray(names))
-      warnOnce("names", () => `names is ${showValue(names)}. Pass an array with one name per value.`);
+      throw new InvalidArgumentError(`names is ${showValue(names)}`, {}, "pass an array with one name per value");
     if (names?.length > values?.length) {
-      const text = `putMany got ${names.length} names for ${values.length} values. The extra names are ignored.`;
-      PUT_MANY_OPTION_NAMES.warnOnce("names", () => text);
+      const what = `putMany got ${names.length} names for ${values.length} values`;
+      throw new InvalidArgumentError(what, {}, "pass at most one name per value");
     }
-    const publish = rest.anywhere
-      ? values.map((_, i) => publisherOf(this.#internals, { ...rest, name: names?.[i] }))
-      : [];
     const refs = this.#writer.putMany(values, names ?? [], rest);
-    for (const [i, publication] of publish.entries()) publication.inBackground(refs[i]!);
     if (this.#callSites !== undefined)
       for (const ref of refs) this.#callSites.recordCaller(localText(ref), this.putMany);
     return refs as ObjectRef<T>[];
@@ -284,14 +282,16 @@ export class Store implements Disposable {
    * @throws (rejects) as `put`; AbortedError.
    * @example `const ref = await store.putAsync(rows, { timeout: 1000 });`
    */
-  putAsync<T>(value: T, options?: PutOptions & WaitOptions): Promise<ObjectRef<T>> {
+  putAsync<T>(value: T, options?: PutOptions & PublishOptions & WaitOptions): Promise<ObjectRef<T>>;
+  putAsync<T>(value: T, options?: PutOptions & PublishOptions & WaitOptions, list?: unknown): Promise<ObjectRef<T>> {
     try {
-      checkOptions(options, PUT_OPTIONS, PUT_ASYNC_OPTION_NAMES);
+      checkOptions(options, PUT_OPTIONS, PUT_ASYNC_OPTION_NAMES, list !== undefined);
       const own = withSpaceTimeout(options, PUT_ASYNC_TIMEOUT_MS);
       const site = this.#callSites && callerOf(this.putAsync);
-      const publish = options?.anywhere ? publisherOf(this.#internals, options) : undefined;
+      const names = this.#internals.clusterNamesFor(options);
+      const publish = names && publisherOf(this.#internals, names, options!);
       const put = this.#writer.putAsync(value, own).then(({ ref }) => ref as ObjectRef<T>);
-      const putting = publish === undefined ? put : put.then(ref => publish.now(ref));
+      const putting = publish === undefined ? put : put.then(publish);
       return site === undefined ? putting : putting.then(ref => this.#recordSite(ref, site));
     } catch (error) {
       return Promise.reject(error);
@@ -301,10 +301,11 @@ export class Store implements Disposable {
   /**
    * Atomically replaces the value of a name with the result of `change`, and returns the stored value. `change` gets
    * the current value, or undefined if the name is unbound. It runs again if another writer got there first, so it
-   * should have no side effects. If it throws, nothing changes. The name keeps its pin.
+   * should have no side effects. If it throws, nothing changes.
    *
-   * @throws the error of `change`; as `put` and `peek`; TimedOutError if plain puts keep conflicting for 3 seconds.
-   * @example `const visits = store.update<number>("visits", (count = 0) => count + 1, { pin: "name" });`
+   * @throws the error of `change`; InvalidArgumentError if it returns undefined; as `put` and `peek`; TimedOutError if
+   * plain puts keep conflicting for 3 seconds.
+   * @example `const visits = store.update<number>("visits", (count = 0) => count + 1);`
    */
   update<T>(name: string, change: (old: T | undefined) => T, options?: UpdateOptions): T {
     const { value, ref } = this.#internals.updater.update(name, change, options);
@@ -385,12 +386,11 @@ export class Store implements Disposable {
     options?: PutOptions & WaitOptions,
   ): Promise<Draft<never>> {
     const site = this.#callSites && callerOf(this.allocateAsync);
-    const request = parseDraftRequest(this.#internals, type, length, options, ALLOCATE_ASYNC_OPTION_NAMES);
+    const request = parseDraftRequest(type, length, options, ALLOCATE_ASYNC_OPTION_NAMES);
     const own = withSpaceTimeout(request.options, PUT_ASYNC_TIMEOUT_MS);
     checkSignal(own, this.name);
     const draft = await this.#internals.drafts.allocateWhenFits(request.type, request.length, true, own, () => own);
     if (site !== undefined) this.#callSites?.record(draft.text, site);
-    draft.onSealed = request.onSealed;
     return draft;
   }
 
@@ -400,16 +400,14 @@ export class Store implements Disposable {
     options: PutOptions | undefined,
     zero: boolean,
   ): Draft<never> {
-    const request = parseDraftRequest(this.#internals, type, length, options, ALLOCATE_OPTION_NAMES);
-    const draft = this.#internals.drafts.allocate(request.type, request.length, zero, request.options);
-    draft.onSealed = request.onSealed;
-    return draft;
+    const request = parseDraftRequest(type, length, options, ALLOCATE_OPTION_NAMES);
+    return this.#internals.drafts.allocate(request.type, request.length, zero, request.options);
   }
 
   /**
    * Returns a freshly decoded value, waiting if necessary until the object is sealed or the name is bound. Large arrays
-   * are views on shared memory: don't write to them. They retain the object until they are collected. Given an array of
-   * targets, returns an array of values.
+   * are views on shared memory, and retain the object until they are collected. A write to one changes only this read.
+   * Given an array of targets, returns an array of values.
    *
    * @throws (rejects) TimedOutError, AbortedError, FreedError, ObjectLostError, DecodeError.
    * @example
@@ -424,8 +422,9 @@ export class Store implements Disposable {
   get(target: Target | readonly Target[], options?: GetOptions, list?: unknown): Promise<unknown> {
     try {
       if (options !== undefined) {
-        checkWaitOptions(options, list, GET_OPTION_NAMES);
-        checkTimeout(options);
+        checkOptions(options, WAIT_OPTIONS, GET_OPTION_NAMES, list !== undefined);
+        // An invalid timeout must also fail if the object is there.
+        timeoutOf(options);
         checkSignal(options, this.name);
         const names = this.#internals.clusterNamesFor(options);
         if (names !== undefined) return names.get(target, options);
@@ -456,7 +455,7 @@ export class Store implements Disposable {
   getSync<T>(targets: readonly Target<T>[], options?: GetSyncOptions): T[];
   getSync<const R extends Target | readonly Target[]>(target: R, options?: GetSyncOptions): ValueOf<R>;
   getSync(target: Target | readonly Target[], options?: GetSyncOptions, list?: unknown): unknown {
-    if (options !== undefined) checkWaitOptions(options, list, GET_SYNC_OPTION_NAMES);
+    if (options !== undefined) checkOptions(options, WAIT_OPTIONS, GET_SYNC_OPTION_NAMES, list !== undefined);
     return Array.isArray(target)
       ? this.#internals.pendingReads.getSyncMany(target, options)
       : this.#internals.pendingReads.getSync(target as Target, options);
@@ -473,9 +472,8 @@ export class Store implements Disposable {
   }
 
   /**
-   * Returns a lease on the value, whose views are detached when the lease is released (with `using`, at the end of the
-   * block). `lease.use(work)` frees the space as soon as the work is done.
-   * On Node.js, arrays stay valid until they are collected.
+   * Returns a lease on the value. On Bun, `lease.use(work)` frees the space as soon as the work is done. Otherwise,
+   * arrays stay valid until they are collected, and releasing the lease frees only the memory of collections.
    *
    * @throws ObjectNotFoundError, NotSealedError, FreedError, ObjectLostError, DecodeError.
    * @example
@@ -485,11 +483,9 @@ export class Store implements Disposable {
    * ```
    */
   lease<T>(target: Target<T>): Lease<T> {
-    this.#internals.warnings.flush();
     this.#internals.gc.serveRequest();
-    if (GUARDS_IO) return new Lease(this.#segment, this.#resolver.resolve(target, ReadMode.LEASE));
     const views = new DecodedViews();
-    const leased = this.#internals.codec.recording(views, () => this.#resolver.resolve(target, ReadMode.LEASE));
+    const leased = this.#internals.codec.decoder.recording(views, () => this.#resolver.resolve(target, ReadMode.LEASE));
     return new Lease(this.#segment, leased, views);
   }
 
@@ -504,6 +500,7 @@ export class Store implements Disposable {
    * ```
    */
   follow<T = unknown>(name: string, options?: FollowOptions): Follower<T> {
+    checkOptions(options, '{ whenUnbound: "end" }', FOLLOW_OPTION_NAMES);
     return endedByReload(
       this.#following.follow(name, options, this.#internals.clusterNamesFor(options)) as Follower<T>,
     );
@@ -511,7 +508,8 @@ export class Store implements Disposable {
 
   /**
    * Tracks the latest value of a name, for frequent readers such as request handlers. Each read checks shared memory,
-   * and each version is decoded once. Calls with the same name and options return the same object until it is collected.
+   * and each version is decoded once, and frozen. Calls with the same name and options return the same object until it is
+   * collected.
    *
    * @throws BadNameError, InvalidArgumentError.
    * @example
@@ -520,8 +518,9 @@ export class Store implements Disposable {
    * console.log(features.value.rows.length); // always the latest version
    * ```
    */
-  current<T = unknown>(name: string, options?: CurrentOptions): Current<T> {
-    if (options !== undefined) checkOptions(options, "{ anywhere: true }", CURRENT_OPTION_NAMES);
+  current<T = unknown>(name: string, options?: CurrentOptions): Current<T>;
+  current<T = unknown>(name: string, options?: CurrentOptions, list?: unknown): Current<T> {
+    if (options !== undefined) checkOptions(options, "{ anywhere: true }", CURRENT_OPTION_NAMES, list !== undefined);
     return this.#following.current(name, options, this.#internals.clusterNamesFor(options)) as Current<T>;
   }
 
@@ -549,7 +548,7 @@ export class Store implements Disposable {
     options?: WaitOptions & { count?: number },
     list?: unknown,
   ): Promise<{ ready: R[]; pending: R[] }> {
-    checkWaitOptions(options, list, WAIT_OPTION_NAMES);
+    checkOptions(options, WAIT_OPTIONS, WAIT_OPTION_NAMES, list !== undefined);
     return this.#internals.pendingReads.wait(targets, options);
   }
 
@@ -583,8 +582,9 @@ export class Store implements Disposable {
    * const same = store.parse(text, { adopt: true });
    * ```
    */
-  parse<T = unknown>(text: string, options?: { adopt?: boolean }): ObjectRef<T> {
-    checkOptions(options, "{ adopt: true }", PARSE_OPTION_NAMES);
+  parse<T = unknown>(text: string, options?: { adopt?: boolean }): ObjectRef<T>;
+  parse<T = unknown>(text: string, options?: { adopt?: boolean }, list?: unknown): ObjectRef<T> {
+    checkOptions(options, "{ adopt: true }", PARSE_OPTION_NAMES, list !== undefined);
     const ref = options?.adopt ? this.#internals.exports.adopt(text) : this.#refs.bind(ObjectRef.parse(text));
     return ref as ObjectRef<T>;
   }
@@ -624,11 +624,6 @@ export class Store implements Disposable {
     this.#refs.call(target, this.#segment.byRef.touch, false);
   }
 
-  /** @deprecated Use `touch`. This alias remains supported. */
-  refresh(target: Target): void {
-    this.touch(target);
-  }
-
   /**
    * Frees the object even if it is referenced or pinned. Its name is unbound and reads immediately fail with
    * FreedError. Existing views remain valid, and the space is reclaimed when the last one is collected. Returns false
@@ -649,6 +644,8 @@ export class Store implements Disposable {
    */
   objects(options?: { after?: string }): Generator<ObjectInfo, void> {
     checkOptions(options, "{ after: text }", OBJECTS_OPTION_NAMES);
+    // The generator would only fail at its first step.
+    if (options?.after !== undefined) ObjectRef.parse(options.after);
     return printableObjectsOf(this.#inspected, this.#callSites, { after: options?.after });
   }
 
@@ -739,11 +736,8 @@ export class Store implements Disposable {
    * Returns free pages to the operating system now, and reports the number of bytes released. That includes unused parts
    * of the tables, and what dead processes held. Pages that stay unused for 5 to 10 seconds are returned automatically.
    *
-   * @example `const bytes = store.trim({ unit: "bytes" });`
+   * @example `const bytes = store.trim();`
    */
-  trim(options: TrimOptions): number;
-  /** @deprecated Returns whole MiB; use `trim({ unit: "bytes" })`. This form remains supported. */
-  trim(): number;
   trim(options?: TrimOptions): number {
     return trimHeap(this.#segment, options);
   }
@@ -763,7 +757,7 @@ export class Store implements Disposable {
 
   /**
    * Closes this Store: its refs stop retaining objects, its drafts are aborted and its pending promises reject. Views
-   * remain valid. Closing twice is a no-op.
+   * remain valid. Closing twice is a no-op, and so is closing the store of an open pool, which closes it itself.
    *
    * @example `store.close();`
    */

@@ -7,7 +7,6 @@ import { idText, isRefText, ObjectRef, parsedOriginOf, type RefHome } from "../o
 /** Identifies an object: a ref, an exported ref string, or a name. */
 export type Target<T = unknown> = ObjectRef<T> | string;
 
-// `any` stays `any`, so that a test double of `Pool.get` can pass on its untyped ref.
 /** The value type of a target, or the value types of a list of targets. */
 export type ValueOf<R> =
   R extends ObjectRef<infer T>

@@ -76,6 +76,3 @@ export const OVERFLOW_DELAY_MS = { stalled: 1000, spilling: 200 };
 
 /** How often `LockGate` retries a lock that a stopped process holds. */
 export const STUCK_LOCK_POLL_MS = 20;
-
-/** How long the local server has to notice the free of another node's object. It normally takes milliseconds. */
-export const REMOTE_FREE_HOLD_MS = 5000;

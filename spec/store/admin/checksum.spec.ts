@@ -1,4 +1,4 @@
-import { expect, spyOn, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { CorruptError, InvalidArgumentError, ObjectLostError, type Store } from "../../../src/index.ts";
 import { damagePayload } from "../damage.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore } from "../fresh.ts";
@@ -62,9 +62,7 @@ test("after one open with `checksum`, every later object of the store has a chec
   expect([store.contains(before), store.contains(after)]).toEqual([true, false]);
 });
 
-test("invalid options of a check cause one warning, because the first release ignored them", () => {
+test("invalid options of a check are refused", () => {
   const store = freshStore({ checksum: true });
-  using warn = spyOn(process, "emitWarning").mockImplementation(() => undefined);
-  for (const wrong of [[], "payloads", true]) store.check(wrong as object);
-  expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining("{ payloads: true }")]);
+  for (const wrong of [[], "payloads", true]) expect(() => store.check(wrong as object)).toThrow("{ payloads: true }");
 });

@@ -60,7 +60,7 @@ test("missing parent directories are created, and only this user can access them
     0o700, 0o700,
   ]);
   using store = Store.open("y", { ...options, directory, spill });
-  expect(store.stats()).toMatchObject({ spillDirectories: 1, spillFolders: 1 });
+  expect(store.stats()).toMatchObject({ spillDirectories: 1 });
   expect(statSync(spill).isDirectory()).toBe(true);
   const missing = join(base, "nowhere", "stores");
   expect(() => Store.open("z", { directory: missing, mustExist: true })).toThrow(
@@ -148,4 +148,5 @@ test.if(canChown())("the error for another user's directory names the user and t
   chownSync(directory, 65534, 65534);
   expect(() => Store.open("x", { ...options, directory })).toThrow(BadSegmentError);
   expect(() => Store.open("x", { ...options, directory })).toThrow(/belongs to user 65534 .*`directory`/);
+  expect(() => Store.open("x", { ...options, directory })).toThrow(/^(?!.*remove).*run as its owner/);
 });

@@ -14,7 +14,7 @@ cleanUpAfterEach();
 
 test("the holders of an object in this and in another process are listed", async () => {
   const store = freshStore();
-  const ref = store.put(new Float64Array(10_000), { name: "held" });
+  const ref = store.put(new Float64Array(10_000), { name: "held", pin: false });
   expect(store.holders("held")).toEqual([{ pid: process.pid, kind: "handle", count: 1 }]);
   store.pin(ref);
   store.pin(ref);
@@ -124,7 +124,8 @@ test("with `callSites`, objects() and usage() report the line that created an ob
   expect(info.thisProcess).toEqual({ hasViews: false, hasRefs: true, isCreator: true });
   expect(info.thisProcess).toEqual({ hasViews: false, hasRefs: true, isCreator: true });
   const draft = store.allocate(Uint8Array, 5);
-  const made = [draft.text, (await store.putAsync("later")).toString()];
+  kept.push(await store.putAsync("later"));
+  const made = [draft.text, String(kept.at(-1))];
   const sites = new Map([...store.objects()].map(({ ref, site }) => [ref, site]));
   for (const ref of made) expect(sites.get(ref)).toContain("holders.spec.ts");
   draft.abort();

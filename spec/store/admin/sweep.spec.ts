@@ -46,8 +46,8 @@ test("a sweep removes the last-close store of a killed program with its spill fi
   await programs[2]!.kill();
   expect(Store.list({ directory })).toEqual([killed, running, kept].sort());
 
-  expect(sweepStores({ directory, spill: [spill] })).toEqual({ stores: [killed], spillFolders: 0 });
-  expect(sweepStores({ directory, spill: [spill] })).toEqual({ stores: [], spillFolders: 0 });
+  expect(sweepStores({ directory, spill: [spill] })).toEqual({ stores: [killed], spillDirectories: 0 });
+  expect(sweepStores({ directory, spill: [spill] })).toEqual({ stores: [], spillDirectories: 0 });
   expect(Store.list({ directory })).toEqual([running, kept].sort());
   expect(readdirSync(spill).length).toBe(2);
   programs[1]!.send("");
@@ -76,10 +76,10 @@ test("an orphaned spill directory is removed only when no process uses it", asyn
   // The file is also missing after a reboot, or in another container.
   const file = join(directory, `${encodeURIComponent(name)}.plasmid`);
   require("node:fs").rmSync(file);
-  expect(sweepStores({ directory, spill: [spill] }).spillFolders).toBe(0);
+  expect(sweepStores({ directory, spill: [spill] }).spillDirectories).toBe(0);
   expect(readdirSync(spill).length).toBe(1);
   await child.kill();
-  expect(sweepStores({ directory, spill: [spill] }).spillFolders).toBe(1);
+  expect(sweepStores({ directory, spill: [spill] }).spillDirectories).toBe(1);
   expect(readdirSync(spill)).toEqual([]);
   expect(existsSync(file)).toBe(false);
 });
@@ -119,7 +119,7 @@ test("`plasmid sweep` removes the stores of killed programs, and reports them as
   await child.kill();
   const run = (...args: string[]) =>
     Bun.spawnSync([process.execPath, join(root, "src/cli/main.ts"), "sweep", "--directory", directory, ...args]);
-  expect(JSON.parse(run("--json").stdout.toString())).toEqual({ stores: [name], spillFolders: 0 });
+  expect(JSON.parse(run("--json").stdout.toString())).toEqual({ stores: [name], spillDirectories: 0 });
   expect(run().stdout.toString()).toBe("0 stores and 0 spill directories removed\n");
   expect(run("--spill", "relative").exitCode).toBe(2);
   expect(run("--help").stdout.toString()).toContain("--spill <DIR>");

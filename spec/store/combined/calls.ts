@@ -46,7 +46,6 @@ async function holdResults(world: World, padding: number, count: number): Promis
     await pool.store.wait([result]);
     truth.ref = `${result}`;
     world.process.refs.set(truth, world.store.parse(truth.ref));
-    world.life.toFree.add(truth);
     world.checkObjects([truth], new Set(truth.children));
   }
 }

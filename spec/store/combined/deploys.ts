@@ -18,6 +18,7 @@ interface Priced {
 }
 
 const PRICE_NAME = "price";
+const UNDECODABLE = "prices-undecodable";
 const MAX_QUEUED = 12;
 const LARGE_BYTES = 40 * KIB;
 /** The queued messages and the named object. */
@@ -70,11 +71,12 @@ function channelOf(world: World): Channel<Priced> | undefined {
   return world.structure("channel prices", CHANNEL_BYTES, store => Channel.open<Priced>(store, "prices"));
 }
 
-/** Receives in a plain loop, which restarts after an error, up to a message that it has just sent. */
+/** Receives in a plain loop, which restarts after an error, up to a message that it has just sent. Requeues the undecodable ones. */
 async function receiveAll(world: World): Promise<void> {
   using _ = warnings();
   const channel = channelOf(world);
-  if (!channel) return;
+  // The undecodable messages need a channel of their own, and a table of their failures.
+  if (!channel || !world.fits(CHANNEL_BYTES, { bytes: CHANNEL_BYTES, pieces: 4 + MAX_QUEUED })) return;
   const { prices } = world.model;
   const [last, lastPrice] = priced(world, SMALL);
   await channel.send(last);
@@ -90,7 +92,11 @@ async function receiveAll(world: World): Promise<void> {
       if (!(error instanceof DecodeError) || ++errors > prices.queued.length) throw error;
     }
   }
-  equal(channel.length, prices.queued.length, "the number of messages that wait for a rollback");
+  equal(channel.length, 0);
+  if (prices.queued.length === 0) return;
+  using moved = Channel.open(world.store, UNDECODABLE);
+  deepStrictEqual(await moved.requeue(), { requeued: prices.queued.length, left: 0 });
+  Channel.destroy(world.store, UNDECODABLE);
 }
 
 async function cacheInstance(world: World, key: string, size: Size, how: Generated<typeof anyWrite>): Promise<void> {
@@ -103,11 +109,17 @@ async function cacheInstance(world: World, key: string, size: Size, how: Generat
     cached.delete(key);
     await Bun.sleep(3);
   } else if (how === "update") {
-    cache.update(key, old => {
-      equal(old !== undefined, isHit);
-      return value;
-    });
-    cached.set(key, price);
+    const isUnreadable = cached.has(key) && !isReadable(world, cached.get(key)!);
+    try {
+      cache.update(key, old => {
+        equal(old !== undefined, isHit);
+        return value;
+      });
+      ok(!isUnreadable || world.model.mayLack.cache || cache.stats().evicted > 0, "an undecodable value was replaced");
+      cached.set(key, price);
+    } catch (error) {
+      if (!(isUnreadable && error instanceof DecodeError)) throw error;
+    }
   } else {
     if (!isHit) cached.set(key, price);
     checkPriced(world, await cache.getOrSet(key, () => value), cached.get(key)!);
@@ -122,7 +134,7 @@ async function sendAndPut(world: World, size: Size): Promise<void> {
   const [value, price] = priced(world, size);
   await channel.send(value);
   prices.queued.push(price);
-  world.store.put(value, { name: PRICE_NAME, pin: "name", replace: true })[Symbol.dispose]();
+  world.store.put(value, { name: PRICE_NAME, replace: true })[Symbol.dispose]();
   prices.named = price;
 }
 

@@ -1,7 +1,6 @@
 /** Puts, pins, frees, and readers that hold objects. */
 import { deepStrictEqual, equal, ok, throws } from "node:assert/strict";
-import { SharedMap, SharedSet } from "../../../src/collections/index.ts";
-import { NameTakenError, NotPinnedError } from "../../../src/index.ts";
+import { NameTakenError, NotPinnedError, type PutOptions } from "../../../src/index.ts";
 import fc from "../../support/fast-check.ts";
 import { collectionBytes, footprintOf, type Truth } from "./model.ts";
 import {
@@ -24,7 +23,7 @@ export const anyName = fc.constantFrom("a", "b", "c/d", "é");
 
 interface Binding {
   readonly name?: string | undefined;
-  readonly pin?: boolean | "name";
+  readonly pin?: PutOptions["pin"];
   readonly keepsRef?: boolean;
   readonly isAsync?: boolean;
 }
@@ -32,19 +31,19 @@ interface Binding {
 /** Puts a value that the model describes. Returns false if it did not fit. */
 export async function putValue(world: World, value: Value, truth: Truth, mustFit: boolean, binding: Binding) {
   const { name, keepsRef, isAsync } = binding;
-  // Only a name identifies a bare collection after a load.
-  const pinsRef = binding.pin === true && !truth.isBare && name === undefined;
-  const options =
-    name === undefined ? { pin: pinsRef } : { name, replace: true, pin: binding.pin && ("name" as const) };
+  // Only a name identifies a bare collection after a load, so it gets no pin that could outlast one.
+  const isRefused = binding.pin === true ? truth.isBare : binding.pin === "name" && name === undefined;
+  const pin = isRefused ? undefined : binding.pin;
+  const options = name === undefined ? { pin } : { name, replace: true, pin };
   const { store } = world;
   return await world.attemptAsync(mustFit, async wait => {
     const ref = isAsync ? await store.putAsync(value, { ...options, ...wait }) : store.put(value, options);
     truth.ref = `${ref}`;
-    truth.isPinnedByName = options.pin === "name";
-    truth.pins = pinsRef ? 1 : 0;
-    if (pinsRef) world.model.pinned.add(truth);
+    truth.isPinnedByName = name !== undefined && (pin ?? "name") === "name";
+    truth.pins = pin === true ? 1 : 0;
+    if (pin === true) world.model.pinned.add(truth);
     if (name !== undefined) world.bind(name, truth);
-    world.life.toFree.add(truth);
+    else if (pin === false) world.life.evictable.add(truth.ref);
     if (keepsRef) world.process.refs.set(truth, ref);
     else ref[Symbol.dispose]();
   });
@@ -68,7 +67,7 @@ export async function fill(world: World, piece: number, room: Generated<typeof a
   while (left > 16 * KIB) {
     const bytes = Math.min(left, Math.max(piece, world.capacity >> 6));
     const shape = paddedShape(Math.floor(bytes * 0.96) - KIB);
-    if (!(await put(world, shape, { name: `ballast/${world.newId()}`, pin: "name" }))) return;
+    if (!(await put(world, shape, { name: `ballast/${world.newId()}` }))) return;
     left -= bytes;
   }
 }
@@ -117,19 +116,6 @@ function findPinned(world: World): void {
   for (const { id, ref } of world.model.pinned) ok(ref, `the pinned object ${id} is lost`);
 }
 
-/** Whether an object exists, and is not a part or some other object that the store has made for itself. */
-function isValue(world: World, text: string): boolean {
-  let result = world.store.contains(text);
-  if (!result) return false;
-  // An object that cannot be restored counts as a value.
-  world.attempt(!world.config.spills, () => {
-    using ref = world.store.parse<Value>(text);
-    using lease = world.store.lease(ref);
-    result = lease.value instanceof SharedMap || lease.value instanceof SharedSet || idOf(lease.value) !== undefined;
-  });
-  return result;
-}
-
 function check(world: World): void {
   const { store, model } = world;
   world.noteEvictions();
@@ -148,13 +134,17 @@ function check(world: World): void {
       name === undefined || /^(orders\/|price$)/.test(name) || model.names.has(name),
       `the name ${name} should not exist`,
     );
+  for (const { ref, name, structure, state, pins, contained, handles, leases } of infos.values()) {
+    const isHeld = name !== undefined || structure !== undefined || pins + contained + handles + leases > 0;
+    ok(isHeld || state !== "sealed" || world.life.evictable.has(ref), `nothing holds the object ${ref}`);
+  }
   world.checkObjects(roots);
   for (const { truth, value } of world.process.held) world.checkValue(value, truth);
 }
 
 const binding = fc.record({
   name: fc.option(anyName, { nil: undefined, freq: 3 }),
-  pin: fc.boolean(),
+  pin: fc.constantFrom(undefined, undefined, false, false, true, "name" as const),
   keepsRef: fc.boolean(),
   isAsync: fc.boolean(),
 });
@@ -163,9 +153,7 @@ export const objects: Feature = {
   commands: {
     put: command(fc.tuple(anyShape, binding), (world, given) => put(world, ...given)),
 
-    publish: command(fc.tuple(shapeWithCollections, anyName), (world, [shape, name]) =>
-      put(world, shape, { name, pin: "name" }),
-    ),
+    publish: command(fc.tuple(shapeWithCollections, anyName), (world, [shape, name]) => put(world, shape, { name })),
 
     "put under a taken name": command(fc.nat(), (world, n) => {
       const name = pick([...world.model.names.keys().filter(name => world.model.names.get(name)!.isPinnedByName)], n);
@@ -184,15 +172,15 @@ export const objects: Feature = {
         for (let i = 1; i <= count; i++) {
           const isPinned = i % pinEvery === 0;
           const shape = paddedShape(isPinned ? 20 * KIB : (20 + world.random(200)) * KIB);
-          if (!(await put(world, shape, { name: `series/${i}`, pin: isPinned }))) return;
+          if (!(await put(world, shape, { name: `series/${i}`, pin: isPinned && "name" }))) return;
         }
-        if (isLarge) await put(world, large, { name: "series/large", pin: true });
+        if (isLarge) await put(world, large, { name: "series/large" });
       },
     ),
 
     "evict everything": command(fc.constantFrom(64 * KIB, 256 * KIB), async (world, padding) => {
       for (let bytes = 0; bytes < world.capacity * 1.2; bytes += padding)
-        if (!(await put(world, paddedShape(padding), {}))) return;
+        if (!(await put(world, paddedShape(padding), { pin: false }))) return;
     }),
 
     fill: command(fc.tuple(fc.constantFrom(100 * KIB, MIB), anyRoom), (world, given) => fill(world, ...given)),
@@ -276,9 +264,7 @@ export const objects: Feature = {
     for (const ref of process.refs.values()) ref[Symbol.dispose]();
     process.refs.clear();
     for (const name of model.names.keys()) store.free(name);
-    for (const { ref } of life.toFree) store.free(ref!);
+    for (const ref of life.evictable) store.free(ref);
     model.names.clear();
-    for (const { ref, state } of [...store.objects().filter(({ ref }) => life.loadedRefs.has(ref))])
-      if (state !== "freed" && isValue(world, ref)) store.free(ref);
   },
 };

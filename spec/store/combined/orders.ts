@@ -29,14 +29,14 @@ export function orderTaker(world: World): (() => void) | undefined {
   world.life.structures.set("orders", FOOTPRINT);
   if (!model.orders) {
     const layered = SharedMap.from(Array.from({ length: 200 }, (_, i) => [-i, `${i}`.padEnd(100)] as const));
-    store.put(layered, { name: LEDGER, pin: "name" })[Symbol.dispose]();
+    store.put(layered, { name: LEDGER })[Symbol.dispose]();
     model.orders = { certain: new Set(), min: 0, max: 0 };
   }
   const { orders } = model;
   return () => {
     if (orders.max >= MAX_ORDERS) return;
     const id = Number(ids.add());
-    if (id % 3 === 0) store.put(id, { name: `orders/${id}`, pin: "name" })[Symbol.dispose]();
+    if (id % 3 === 0) store.put(id, { name: `orders/${id}` })[Symbol.dispose]();
     else if (isInLedger(id)) store.update<Ledger>(LEDGER, ledger => ledger!.with([[id, "paid"]]));
     else ok(channel.trySend(id));
     orders.certain.add(id);

@@ -1,7 +1,8 @@
 /**
  * One model test across features. Each run picks a configuration, a subset of the features and of their commands, and checks that
  *
- * - what is pinned or queued is never lost, also across a save and a load (`Feature.check`);
+ * - what is named, pinned or queued is never lost, also across a save and a load, unless it has `pin: false` (`Feature.check`);
+ * - an unnamed object goes with its last holder, unless it has `pin: false`;
  * - an operation fails for lack of space only if the sizing rules say that it may (`World.attempt`);
  * - once everything is freed, nothing is left (`freeEverything`).
  */
@@ -102,7 +103,7 @@ async function runOnce(
 }
 
 async function openWithMerge(world: World, setup: Generated<typeof anySetup>, selection: Selection): Promise<void> {
-  await put(world, setup.first, { name: "a", pin: "name" });
+  await put(world, setup.first, { name: "a" });
   if (setup.isFollowed) follow(world, "a");
   if (setup.isLayered)
     await updateInTurn(world, { target: "a", shape: "overwrite", count: 1, size: 1, seed: 0 }, false);
@@ -121,7 +122,7 @@ async function freeEverything(world: World): Promise<void> {
     equal(store.stats().used, listed, "some space belongs to no object");
   } else {
     const rest = left();
-    const isHeld = ({ mine }: ObjectInfo) => mine.leased || mine.handled;
+    const isHeld = ({ thisProcess }: ObjectInfo) => thisProcess.hasViews || thisProcess.hasRefs;
     const isGarbage = rest.some(isHeld) && rest.every(info => isHeld(info) || info.contained > 0);
     if (!isGarbage || !world.excuseGarbage()) deepStrictEqual(rest, []);
   }

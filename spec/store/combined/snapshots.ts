@@ -82,13 +82,9 @@ export function resize(world: World, capacity: number): void {
 
 /** Loads the store's file or the backup, after `first`. */
 async function loadStore(world: World, file: string, options: LoadOptions, first?: () => Promise<void>): Promise<void> {
-  const refs = () =>
-    new Set(world.store.objects().flatMap(({ ref, name, structure }) => (name || structure ? [] : [ref])));
-  const before = refs();
   await first?.();
   await load(world.store, file, options);
   world.capacity = world.store.stats().capacity;
-  for (const ref of refs().difference(before)) world.life.loadedRefs.add(ref);
 }
 
 /** What a service does when it starts. */

@@ -12,7 +12,7 @@ import { command, type Feature, type World } from "./world.ts";
 
 async function writeEarly(world: World, isDuring: boolean): Promise<void> {
   using _ = warnings();
-  const options = { name: "early", pin: "name" } as const;
+  const options = { name: "early" };
   if (!world.attempt(world.fits(1000), () => world.store.put("saved".repeat(100), options)[Symbol.dispose]())) return;
   await saveAll(world);
   const contents = readFileSync(fileOf(world));
@@ -36,7 +36,7 @@ async function outgrow(world: World): Promise<void> {
   const { capacity, store } = world;
   if (!store.shared || 2 * capacity + MIB > Math.min(MAX_CAPACITY, 20 * MIB)) return;
   resize(world, 2 * capacity + MIB);
-  store.put(new Uint8Array(capacity), { name: "added", pin: "name" })[Symbol.dispose]();
+  store.put(new Uint8Array(capacity), { name: "added" })[Symbol.dispose]();
   await saveAll(world);
   world.capacity = capacity;
   await reboot(world, false, async () => {

@@ -1,6 +1,6 @@
 /** New versions of values and collections, and a reader that follows them. */
 import { equal, ok } from "node:assert/strict";
-import type { ObjectEvent } from "../../../src/index.ts";
+import type { ObjectEvent, UpdateOptions } from "../../../src/index.ts";
 import fc from "../../support/fast-check.ts";
 import { randomFrom } from "../../support/random.ts";
 import { collectionBytes, deepFootprintOf, footprintOf, ownBytes, type Truth } from "./model.ts";
@@ -44,10 +44,13 @@ interface Plan {
   readonly seed: number;
   /** Whether each update first writes to the arrays that it reads. */
   readonly writes?: boolean;
+  /** The option of the last update. Only `false` changes the pins of a name that has one. */
+  readonly pin?: UpdateOptions["pin"];
 }
 
 function plan(count: fc.Arbitrary<number>, size: fc.Arbitrary<number>): fc.Arbitrary<Plan & { target: number }> {
-  return fc.record({ target: fc.nat(), shape: changeShape, count, size, seed: fc.nat() });
+  const pin = fc.constantFrom(undefined, undefined, undefined, "name" as const, true, false);
+  return fc.record({ target: fc.nat(), shape: changeShape, count, size, seed: fc.nat(), pin });
 }
 
 function changedBytes({ collections }: Truth, changes: readonly Change[]): number {
@@ -133,7 +136,7 @@ class Updates implements Disposable {
   }
 
   /** Records a successful update, and checks the value that it returned, if given. */
-  record(changes: readonly Change[], value?: Value): void {
+  record(changes: readonly Change[], value?: Value, pin?: UpdateOptions["pin"]): void {
     const world = this.#world;
     const next = this.#next;
     applyToModel(next, changes);
@@ -141,7 +144,7 @@ class Updates implements Disposable {
     // Small collections are stored whole, and so are all of them until one has been changed.
     const isEffective = changes.some(({ entries, at }) => entries !== undefined && next.collections[at]!.isMap);
     next.isLayered = next.collections.length > 0 && (next.isLayered || isEffective);
-    next.isPinnedByName = true;
+    next.isPinnedByName = pin !== false;
     world.bind(this.name, next);
     if (value) checkChanges(value, next, changes, world.checkRef);
   }
@@ -201,11 +204,12 @@ export async function updateInTurn(world: World, given: Plan, isAsync: boolean):
       return updates.apply(old, changes);
     };
     const mustFit = updates.mustFit(changes);
+    const pin = changes === updates.steps.at(-1) ? given.pin : undefined;
     const isStored = isAsync
       ? await world.attemptAsync(mustFit, async wait =>
-          updates.record(changes, await store.updateAsync(updates.name, change, wait)),
+          updates.record(changes, await store.updateAsync(updates.name, change, { pin, ...wait }), pin),
         )
-      : world.attempt(mustFit, () => updates.record(changes, store.update(updates.name, change)));
+      : world.attempt(mustFit, () => updates.record(changes, store.update(updates.name, change, { pin }), pin));
     // Unless it has timed out, the failed attempt has collected all garbage, so the free space is known now.
     ok(
       isStored || isAsync || !updates.mustFit(changes),
@@ -302,15 +306,14 @@ export const updates: Feature = {
 
     "delete the large entries": command(fc.tuple(collectionShape, seeds), async (world, [kind, { isAsync, seed }]) => {
       const collections = [{ ...kind, isMap: true, isSkewed: true, size: [400, 90] } as const];
-      await put(world, { ...paddedShape(0), seed, collections, isBare: true }, { name: "b", pin: true });
+      await put(world, { ...paddedShape(0), seed, collections, isBare: true }, { name: "b" });
       await updateInTurn(world, { target: "b", seed, shape: "delete large", count: 3, size: 1 }, isAsync);
     }),
 
     "write to what was read": command(fc.tuple(collectionShape, seeds), async (world, [kind, { isAsync, seed }]) => {
       // The base is a copied part, or a leased one.
       const collections = [{ ...kind, isMap: true, isSkewed: true, size: [seed % 2 ? 150 : 700, 90] } as const];
-      if (!(await put(world, { ...paddedShape(0), seed, collections, isBare: true }, { name: "written", pin: true })))
-        return;
+      if (!(await put(world, { ...paddedShape(0), seed, collections, isBare: true }, { name: "written" }))) return;
       await updateInTurn(
         world,
         { target: "written", seed, shape: "overwrite", count: 4, size: 0.1, writes: true },
@@ -335,7 +338,7 @@ export const updates: Feature = {
         measure(value, next);
         world.checkValue(value, next);
         const footprint = footprintOf(next);
-        await putValue(world, value, next, world.fits(footprint.bytes, footprint), { name, pin: true, isAsync });
+        await putValue(world, value, next, world.fits(footprint.bytes, footprint), { name, isAsync });
         world.checkValue(value, next);
         world.checkValue(held.value, held.truth);
       },

@@ -82,10 +82,8 @@ class Life {
   readonly structures = new Map<string, Footprint>();
   /** By limiter and key. */
   readonly uses = new Map<string, number>();
-  /** The objects that stay until they are evicted or freed. Replaced versions and parts must go by themselves. */
-  readonly toFree = new Set<Truth>();
-  /** The refs of the unnamed objects that loads have created. They are parts, or evictable like any other object. */
-  readonly loadedRefs = new Set<string>();
+  /** The refs of the unnamed objects with `pin: false`. All other unnamed objects must go with their last holder. */
+  readonly evictable = new Set<string>();
 }
 
 /** The contents of a snapshot file. */
@@ -291,10 +289,7 @@ export class World implements AsyncDisposable {
   /** Records that a name now has this object, or none. */
   bind(name: string, truth: Truth | undefined): void {
     const old = this.model.names.get(name);
-    if (old !== undefined && old !== truth) {
-      old.isPinnedByName = false;
-      this.life.toFree.delete(old);
-    }
+    if (old !== undefined && old !== truth) old.isPinnedByName = false;
     if (truth === undefined) this.model.names.delete(name);
     else this.model.names.set(name, truth);
     const { follower } = this.process;

@@ -119,10 +119,10 @@ test('a follower of an unbound name waits, or ends with whenUnbound: "end"', asy
   expect((await first).value).toBe("kept");
   await ends(() => store.free("n"));
   const second = waits.next();
-  store.put("cache", { name: "n" })[Symbol.dispose]();
+  store.put("cache", { name: "n", pin: false })[Symbol.dispose]();
   expect((await second).value).toBe("cache");
   await ends(() => {
-    while (store.contains("n")) store.put("x".repeat(1000))[Symbol.dispose]();
+    while (store.contains("n")) putFiller(store, "x".repeat(1000));
   });
 });
 

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { Store } from "../../../src/index.ts";
+import { holdClock } from "../../support/held-timers.ts";
 import { scaled } from "../../support/long.ts";
 import { pauseOutsideLock } from "../../support/pause.ts";
 import { until } from "../../support/until.ts";
@@ -61,11 +62,12 @@ test("idle readers release each version, so the writer reuses its pages", async 
   expect(residentBytes()).toBeLessThan(3 * BYTES);
 }, 120_000);
 
-// A writer waits only briefly, so the bound only holds if the readers get processor time.
 test("a writer at full speed waits for its readers instead of taking new pages", async () => {
   const { store } = await storeWithReaders();
+  // A writer gives up after 100 ms, and on a busy machine, the readers may not have run by then.
+  using _ = holdClock();
   for (let version = 1; version <= 45; version++) publish(store, version);
-  expect(residentBytes()).toBeLessThan(6 * BYTES);
+  expect(residentBytes()).toBeLessThan(4 * BYTES);
 });
 
 test("a stopped reader holds only its own version, which goes when it is killed", async () => {

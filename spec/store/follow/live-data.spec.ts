@@ -1,7 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { ObjectLostError, type ObjectRef, type Store } from "../../../src/index.ts";
-import { now, useClock } from "../../../src/runtime/time/clock.ts";
-import { realClock } from "../../../src/runtime/time/real-clock.ts";
+import { holdClock } from "../../support/held-timers.ts";
 import { isSharedMemorySmall } from "../../support/shared-memory.ts";
 import { until } from "../../support/until.ts";
 import { cleanUpAfterEach, collectOnNode, freshStore } from "../fresh.ts";
@@ -25,9 +24,9 @@ function leaveGap(store: Store): void {
 }
 
 describe.each(["sieve", "lru"] as const)("a replaced version under %s", eviction => {
-  test("is removed by every way to replace it, and an anonymous object is not", async () => {
+  test("is removed by every way to replace it, and an unnamed object with pin: false is not", async () => {
     const store = freshStore({ eviction });
-    const anonymous = drop(store.put("anonymous"));
+    const anonymous = drop(store.put("anonymous", { pin: false }));
     const ways = [
       () => store.put(1, VERSION),
       () => store.put(new Uint8Array(MIB), { name: "model", replace: true }),
@@ -112,8 +111,7 @@ test.skipIf(isSharedMemorySmall).each([20_000, MIB])(
   "a synchronous loop that drops refs to versions of %d bytes reuses their space",
   bytes => {
     // Stop the clock after any earlier pause, so that the pauses between collections don't depend on the machine's load.
-    const time = now() + 1000;
-    using _clock = useClock({ ...realClock, now: () => time });
+    using _clock = holdClock(1000);
     const store = freshStore({ capacity: "256MiB" });
     const value = new Uint8Array(bytes);
     for (let written = 0; written < 200 * MIB; written += bytes) store.put(value, VERSION);

@@ -38,7 +38,7 @@ test("events of this and of another process arrive in order", async () => {
   store.put("before", { pin: true });
   const events = store.subscribe();
   const ref = store.put({ a: 1 });
-  store.put(new Uint8Array(300_000), { name: "cache" });
+  store.put(new Uint8Array(300_000), { name: "cache", pin: false });
   Bun.gc(true);
   const draft = store.allocate(Uint8Array, 100, { name: "draft" });
   draft.seal();
@@ -84,7 +84,7 @@ test("an event does not keep its object alive, and contains its ref string", asy
   const store = freshStore();
   const events = store.subscribe({ kinds: ["seal"] });
   const other = sameStore(store);
-  other.put([1, 2], { name: "x" });
+  other.put([1, 2], { name: "x", pin: false });
   other.close();
   const [event] = (await until(events, some(1))) as ObjectEvent[];
   expect(store.holders("x")).toEqual([]);
@@ -95,7 +95,7 @@ test("a subscription gets only the kinds of events that it asks for", async () =
   const store = freshStore();
   const events = store.subscribe({ kinds: ["free", "evict"] });
   for (let i = 0; i < 2000; i++) {
-    const ref = store.put(i);
+    const ref = store.put(i, { pin: false });
     if (i % 1000 === 999) store.free(ref);
   }
   const all = await until(events, some(2));
@@ -214,8 +214,8 @@ test("existing and new objects are each reported exactly once while two processe
 test("a store with preallocated space reports events starting with the first put", async () => {
   const store = freshStore({ capacity: "64MiB" });
   const other = sameStore(store);
-  for (let i = 0; i < 100; i++) store.put(i);
-  for (let i = 0; i < 100; i++) other.put(i);
+  for (let i = 0; i < 100; i++) store.put(i, { pin: false });
+  for (let i = 0; i < 100; i++) other.put(i, { pin: false });
   const events = store.subscribe({ existing: true });
   const refs = [store.put(1), other.put(2), store.put(3)].map(String);
   const all = (await until(events, some(203))) as ObjectEvent[];
@@ -241,7 +241,7 @@ test("a subscription ends on return(), on an abort, and when its store is closed
     const store = freshStore();
     const controller = new AbortController();
     const events = store.subscribe({ signal: controller.signal });
-    store.put(1);
+    store.put(1, { pin: false });
     expect((await events.next()).value).toMatchObject({ kind: "seal" });
     const next = events.next();
     await Bun.sleep(1);
@@ -252,7 +252,7 @@ test("a subscription ends on return(), on an abort, and when its store is closed
   }
   const store = freshStore();
   const events = store.subscribe({ signal: AbortSignal.abort() });
-  store.put(1);
+  store.put(1, { pin: false });
   expect((await events.next()).done).toBe(true);
   for await (const event of store.subscribe({ existing: true })) {
     expect(event.kind).toBe("existing");
@@ -279,7 +279,7 @@ test("the number of subscribers soon drops after the process or the Worker of a 
   expect(store.stats().subscribers).toBe(1);
   await child.kill();
   // Without waiters, only a writer that fills the ring looks for dead clients.
-  for (let i = 0; i < RING + 10; i++) store.put(i);
+  for (let i = 0; i < RING + 10; i++) store.put(i, { pin: false });
   expect(store.stats().subscribers).toBe(0);
   store.check();
 

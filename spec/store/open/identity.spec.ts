@@ -1,10 +1,7 @@
-import { afterEach, describe, expect, spyOn, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { Channel } from "../../../src/channel/index.ts";
-import { formatOf } from "../../../src/codec/wire/header.ts";
 import { EncodeError, type ObjectRef, type PutOptions, type Store } from "../../../src/index.ts";
-import type { EncodedValue } from "../../../src/object/item.ts";
-import { openMessages } from "../../../src/store/store.ts";
-import { cleanUpAfterEach, directory, freshStore } from "../fresh.ts";
+import { cleanUpAfterEach, freshStore } from "../fresh.ts";
 
 cleanUpAfterEach();
 
@@ -78,38 +75,5 @@ describe("the option identity", () => {
     const [[first, second] = []] = await Array.fromAsync(channel);
     expect(first).toEqual(second!);
     expect(first).not.toBe(second!);
-  });
-});
-
-describe("the option format", () => {
-  afterEach(() => delete process.env.PLASMID_MESSAGE_FORMAT);
-
-  function formatIn(store: Store): number {
-    const rows = Array.from({ length: 20 }, (_, id) => ({ id, kind: "a repeated string".repeat(8) }));
-    // A put in a getter uses another encoder.
-    const outer = store.put({
-      get inner() {
-        return store.put(rows);
-      },
-      rows,
-    });
-    using messages = openMessages(store.name, { directory });
-    const [first, second] = [outer, store.peek(outer)!.inner].map(ref =>
-      messages.lease<unknown>(ref).use(value => formatOf((value as EncodedValue).inband)),
-    );
-    expect(second).toBe(first!);
-    return first!;
-  }
-
-  test("defaults to PLASMID_MESSAGE_FORMAT, and then to 2", () => {
-    expect([formatIn(freshStore()), formatIn(freshStore({ format: 1 }))]).toEqual([2, 1]);
-    process.env.PLASMID_MESSAGE_FORMAT = "1";
-    expect([formatIn(freshStore()), formatIn(freshStore({ format: 2 }))]).toEqual([1, 2]);
-  });
-
-  test("is ignored with a warning if it is invalid", () => {
-    using warning = spyOn(process, "emitWarning").mockImplementation(() => {});
-    expect(formatIn(freshStore({ format: "json" as never }))).toBe(2);
-    expect(warning.mock.calls[0]![0]).toContain('format is "json", and is ignored');
   });
 });

@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { updateMemoryCore } from "../../../scripts/build/memory-core.ts";
 import { linuxOnlyLines } from "../../../scripts/lint/linux-only.ts";
 import { decide } from "../../../src/native/backend.ts";
+import { CORE_VERSION } from "../../../src/native/code.ts";
 import { runText, unbundled, well } from "../../support/program.ts";
 
 await updateMemoryCore();
@@ -224,7 +225,7 @@ describe("an in-process store", () => {
     const program = `${IN_PROCESS}
       const stores = [Store.open("a", { capacity: "4MiB" })];
       for (const path of Object.keys(require.cache)) if (path.includes("/src/")) delete require.cache[path];
-      delete globalThis[Symbol.for("plasmid.in-process.3")];
+      delete globalThis[Symbol.for("plasmid.in-process.${CORE_VERSION}")];
       stores.push((await import("plasmid-store")).Store.open("a", { capacity: "4MiB" }));
       for (const [i, store] of stores.entries()) {
         setTimeout(() => store.put(i, { name: "later" }), 10);

@@ -313,7 +313,7 @@ describe("hostile files are refused", () => {
     const file = fileOf(store.name);
     chownSync(file, 65534, 65534);
     expect(() => sameStore(store)).toThrow(BadSegmentError);
-    expect(() => freshStore({ capacity: "1MiB" }, store.name)).toThrow("private to this user");
+    expect(() => freshStore({ capacity: "1MiB" }, store.name)).toThrow(/^(?!.*remove).*run as its owner/);
     expect(() => Store.destroy(store.name, { directory })).toThrow(BadSegmentError);
     expect(existsSync(file)).toBe(true);
     rmSync(file);
@@ -437,8 +437,8 @@ describe.if(canMount("tmpfs"))("a store that uses a small file system", () => {
     const store = Store.open("s", { directory: folder, capacity: "7MiB" });
     const kept = store.put("kept", { pin: true });
     fill();
-    // Unused objects are evicted first, as in a full store.
-    for (let i = 0; i < 200; i++) store.put(new Uint8Array(100_000).fill(i));
+    // These are evicted, as in a full store.
+    for (let i = 0; i < 200; i++) store.put(new Uint8Array(100_000).fill(i), { pin: false });
     expect(() => {
       for (let i = 0; i < 60; i++) store.put(new Uint8Array(100_000).fill(i), { pin: true });
     }).toThrow(NoSpaceError);

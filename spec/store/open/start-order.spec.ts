@@ -36,7 +36,7 @@ test("a store adopts a smaller capacity, and the default object limit for that c
   writer.put(1, { name: "prices", pin: "name" });
   expect(await waiting).toBe(1);
   expect(reader.stats()).toMatchObject({ capacity: 2 * MIB, maxObjects: 8192 });
-  for (let i = 0; i < 10; i++) reader.put(new Uint8Array(500_000))[Symbol.dispose]();
+  for (let i = 0; i < 10; i++) reader.put(new Uint8Array(500_000), { pin: false })[Symbol.dispose]();
   expect(reader.stats().committed).toBeLessThanOrEqual(2 * MIB);
   expect(() => sameStore(reader, { capacity: "4MiB" })).toThrow(CapacityError);
   expect(sameStore(reader, { capacity: "2MiB" }).stats().capacity).toBe(2 * MIB);
@@ -107,7 +107,7 @@ test("a store adopts a higher object limit", () => {
 test("a store adopts exact LRU eviction", () => {
   const store = freshStore({ maxObjects: 16 });
   sameStore(store, { eviction: "lru" });
-  const put = (name: string) => store.put(0, { name })[Symbol.dispose]();
+  const put = (name: string) => store.put(0, { name, pin: false })[Symbol.dispose]();
   for (let i = 0; i < 16; i++) put(`${i}`);
   // SIEVE only marks these, and evicts the first one that was put.
   for (let i = 15; i >= 0; i--) store.peek(`${i}`);
@@ -115,14 +115,25 @@ test("a store adopts exact LRU eviction", () => {
   expect([store.peek("0"), store.peek("15")]).toEqual([0, undefined]);
 });
 
-test("settings other than capacity and spill only warn if they conflict, because earlier releases did not throw", async () => {
+test("limits and eviction policies that conflict cause a warning", async () => {
   const store = unchosen();
-  sameStore(store, { maxObjects: 100, maxClients: 4, eviction: "sieve", lifetime: "explicit" });
-  const options = { maxObjects: 200, maxClients: 8, eviction: "lru", lifetime: "last-close" } as const;
+  sameStore(store, { maxObjects: 100, maxClients: 4, eviction: "sieve" });
+  const options = { maxObjects: 200, maxClients: 8, eviction: "lru" } as const;
   const [other, warnings] = await notAdopted(() => sameStore(store, options));
-  const unmet = 'maxObjects is 100, not 200; maxClients is 4, not 8; lifetime is "explicit"; eviction is "sieve".';
+  const unmet = 'maxObjects is 100, not 200; maxClients is 4, not 8; eviction is "sieve".';
   expect(warnings).toEqual([expect.stringContaining(unmet)]);
   expect(other.stats()).toMatchObject({ maxObjects: 100, maxClients: 4 });
+});
+
+test.each([
+  ["explicit", "last-close"],
+  ["last-close", "explicit"],
+] as const)("a store whose lifetime is %s refuses %s, and adopts nothing", (chosen, other) => {
+  const store = unchosen();
+  sameStore(store, { lifetime: chosen });
+  const { maxObjects } = store.stats();
+  expect(() => sameStore(store, { lifetime: other, maxObjects: 100 })).toThrow(`lifetime is "${chosen}"`);
+  expect(sameStore(store, { lifetime: chosen }).stats().maxObjects).toBe(maxObjects);
 });
 
 test("more clients than the store has room for cause a warning", async () => {

@@ -4,7 +4,8 @@ import { randomFillSync } from "node:crypto";
 import { openSync, readFileSync, readSync, statSync } from "node:fs";
 import { constants } from "node:os";
 import { join } from "node:path";
-import { type ObjectRef, OutOfMemoryError, type Store } from "../../../src/index.ts";
+import { SharedMap } from "../../../src/collections/index.ts";
+import type { ObjectRef, Store } from "../../../src/index.ts";
 import { outputOf } from "../../support/child-output.ts";
 import { scaled } from "../../support/long.ts";
 import {
@@ -16,7 +17,6 @@ import {
   leasedCount,
   ON_BUN,
   repetitions,
-  sameStore,
 } from "../fresh.ts";
 import { type Child, startProcess, startWorker } from "../process.ts";
 import { removeFoldersAfterEach, spillFolder } from "../spill-folder.ts";
@@ -25,6 +25,8 @@ cleanUpAfterEach();
 removeFoldersAfterEach();
 
 const COUNT = 20_000; // 80,000 bytes: 20 pages
+/** From this size on, a further read gets a mapping instead of a copy. */
+const MAPPED = 1 << 20;
 const LIBC = readFileSync("/proc/self/maps", "utf8").match(/\S*(libc\.so\S*|ld-musl\S*)$/m)![0];
 const libc = dlopen(LIBC, { memset: { args: ["ptr", "i32", "u64"], returns: "ptr" } }).symbols;
 
@@ -123,9 +125,7 @@ for (const [way, write] of Object.entries(ways)) {
     expect(store.peek("rows")).toEqual(sealed);
     expect(store.lease("rows").value).toEqual(sealed);
     expect(await seenElsewhere(store, "rows")).toEqual([String(Bun.hash(sealed))]);
-    expect(warnings.length).toBe(1);
-    expect(warnings[0]).toContain('"rows"');
-    expect(warnings[0]).toContain(".slice()");
+    expect(warnings).toEqual([]);
     store.check();
   });
 }
@@ -151,7 +151,7 @@ test("a system call that writes to a view fails with EFAULT before the first wri
 
 test("each get returns the sealed bytes, whatever was written to earlier views", async () => {
   const store = freshStore();
-  const ref = store.put(new Uint8Array(100_000).fill(1));
+  const ref = store.put(new Uint8Array(MAPPED).fill(1));
   const views = Array.from({ length: 20 }, (_, turn) => {
     const view = store.peek(ref)!;
     expect(view[turn]).toBe(1);
@@ -164,27 +164,20 @@ test("each get returns the sealed bytes, whatever was written to earlier views",
     expect([view[turn], view[turn + 1], view[99_999]]).toEqual([2, 1, turn]);
   });
   expect(ownMappings(store)).toBe(20);
-  await Bun.sleep(0);
-  expect(warnings.length).toBe(1);
   views.length = 0;
   expect(await collected(() => ownMappings(store) === 0)).toBe(true);
   expect(store.peek(ref)![0]).toBe(1);
   store.check();
 });
 
-test("gets without a write in between share their memory, and on Bun their buffers", () => {
-  const store = freshStore();
-  const one = store.put(new Uint8Array(100_000));
-  const two = store.put(new Uint8Array(100_000));
-  const written = store.peek(one)!;
-  const clean = store.peek(two)!;
-  written[0] = 1;
-  expect(store.peek(two)!.buffer === clean.buffer).toBe(false);
-  for (const ref of [one, two]) {
-    const [a, b] = [store.peek(ref)!, store.peek(ref)!];
-    expect([ptr(a) === ptr(b), a.buffer === b.buffer]).toEqual([true, ON_BUN]);
+test('with readonly: "trap", reads share their addresses, but not their buffers', () => {
+  const store = freshStore({ readonly: "trap" });
+  const map = store.peek(store.put(SharedMap.from([["a", new Uint8Array(100_000)]])))!;
+  const ref = store.put(new Uint8Array(100_000));
+  for (const read of [() => store.peek(ref)!, () => map.get("a")!]) {
+    const [a, b] = [read(), read()];
+    expect([ptr(a) === ptr(b), a.buffer === b.buffer]).toEqual([true, false]);
   }
-  expect(ptr(store.peek(two)!)).toBe(ptr(clean));
 });
 
 test("thousands of written pages of a view are one mapping, and their memory is freed with the view", async () => {
@@ -243,10 +236,10 @@ function written(store: Store, ref: ObjectRef<Uint8Array>, count: number) {
   return { views, good: good === count + 1 };
 }
 
-test("when unused views exhaust the limit for written views, a get collects them", async () => {
+test("when unused views exhaust the limit for mappings, a get collects them", async () => {
   const store = freshStore();
-  const ref = store.put(new Uint8Array(40_000).fill(1));
-  expect(written(store, ref, 3_500).good).toBe(true);
+  const ref = store.put(new Uint8Array(MAPPED).fill(1));
+  expect(written(store, ref, 3_300).good).toBe(true);
   await Bun.sleep(0); // leaves no reference to the views on the stack
   expect(written(store, ref, 700).good).toBe(true);
   expect(ownMappings(store)).toBeLessThan(3_600);
@@ -254,13 +247,13 @@ test("when unused views exhaust the limit for written views, a get collects them
   store.check();
 }, 60_000);
 
-test("when views in use exhaust the limit for written views, gets return copies, and other stores still open", async () => {
+test("when views in use exhaust the limit for mappings, gets return copies, and other stores still open", async () => {
   const store = freshStore({ capacity: "64MiB" });
-  const ref = store.put(new Uint8Array(40_000).fill(1), { name: "held" });
+  const ref = store.put(new Uint8Array(MAPPED).fill(1), { name: "held" });
   const rows = store.put({ a: new Float64Array(9_000).fill(2), ref, b: new Float64Array(9_000).fill(3) });
   const clean = store.peek(rows)! as { a: Float64Array };
   let held: Uint8Array[] | undefined;
-  const { views, good } = written(store, ref, 4_200);
+  const { views, good } = written(store, ref, 3_400);
   held = views;
   expect(good).toBe(true);
   store.getSync(ref)[7] = 2;
@@ -272,36 +265,32 @@ test("when views in use exhaust the limit for written views, gets return copies,
   const copied = store.peek(rows)!;
   expect([copied.a[0], copied.b[8_999], store.peek(copied.ref)![7]]).toEqual([2, 3, 1]);
   expect(freshStore().peek("nothing")).toBeUndefined();
-  expect(held.length).toBe(4_200);
+  expect(held.length).toBe(3_400);
   held = undefined;
   views.length = 0;
   expect(await collected(() => ownMappings(store) < 30)).toBe(true);
   store.check();
 }, 60_000);
 
-test("at the limit for written views, an object larger than the store can be read, but not drafted", async () => {
-  const store = freshStore({ capacity: "1MiB", spill: spillFolder() });
-  const ref = store.put(new Uint8Array(40_000).fill(1));
+test("at the limit for mappings, an object larger than the store can be read and drafted", async () => {
+  const store = freshStore({ capacity: "2MiB", spill: spillFolder() });
+  const ref = store.put(new Uint8Array(MAPPED).fill(1));
   const large = store.put(new Uint8Array(3 << 20).fill(7));
-  const draft = () => store.allocate(Uint8Array, 3 << 20);
-  const { views, good } = written(store, ref, 3_700);
+  const { views, good } = written(store, ref, 3_340);
   expect(good).toBe(true);
   const one = await store.get(large);
   const two = store.peek(large)!;
   one[5] = two[6] = 1;
   expect([one[6], two[5], store.getSync(large)[5], (await store.get(large)).at(-1)]).toEqual([7, 7, 7, 7]);
-  expect(draft).toThrow(OutOfMemoryError);
-  expect(views.length).toBe(3_700);
-  views.length = 0;
-  await Bun.sleep(0);
-  using made = draft();
+  using made = store.allocate(Uint8Array, 3 << 20);
+  expect(views.length).toBe(3_340);
   expect(made.view.length).toBe(3 << 20);
   store.check();
 }, 60_000);
 
 test("repeated reads, writes and releases of views leak no memory", async () => {
   const store = freshStore();
-  const ref = store.put(new Uint8Array(40_000).fill(1));
+  const ref = store.put(new Uint8Array(MAPPED).fill(1));
   const mappings = () => readFileSync("/proc/self/maps", "utf8").split("\n").length;
   const cycle = () =>
     store.lease(ref).use(one =>
@@ -318,7 +307,8 @@ test("repeated reads, writes and releases of views leak no memory", async () => 
   expect(good).toBe(repetitions(scaled(1000, 10_000)));
   if (!ON_BUN) await collected(() => leasedCount(store) === 0);
   expect(ownMappings(store)).toBe(0);
-  expect(Math.abs(mappings() - before)).toBeLessThan(100); // the runtime adds and removes mappings of its own
+  // The runtime adds mappings of its own, and those of earlier tests may still be going away.
+  expect(mappings() - before).toBeLessThan(100);
   expect(store.stats()).toMatchObject({ leases: 0 });
   store.check();
 }, 60_000);
@@ -329,8 +319,7 @@ test("Atomics.wait refuses a view, and Atomics.notify wakes no thread", () => {
   const view = store.peek(ref)!;
   expect(() => Atomics.wait(view, 0, 6, 1)).toThrow(TypeError);
   expect(Atomics.notify(view, 0)).toBe(0);
-  expect(ptr(store.peek(ref)!)).toBe(ptr(view));
-  expect(warnings).toEqual([]);
+  expect(ownMappings(store)).toBe(0);
 });
 
 for (const [where, step] of [
@@ -348,9 +337,7 @@ for (const [where, step] of [
           Atomics.add(gate, 0, 1);
           while (Atomics.load(gate, 0) < 2);
           for (let i = 0; i < view.length; i++) if (Math.floor(i / step) % 2 === self) view[i] = 10 + self;
-          // The other elements are as they were, or as the other Worker wrote them.
-          const isRight = (value: number, i: number) =>
-            Math.floor(i / step) % 2 === self ? value === 10 + self : value === 4 || value === 11 - self;
+          const isRight = (value: number, i: number) => value === (Math.floor(i / step) % 2 === self ? 10 + self : 4);
           say(view.every(isRight));
           await hear();
         },
@@ -369,12 +356,11 @@ for (const [where, step] of [
     expect(await seenElsewhere(store, "given")).toEqual([String(Bun.hash(new Int32Array(COUNT).fill(4)))]);
     for (const worker of workers) await worker.end();
     expect(await collected(() => ownMappings(store) === 0)).toBe(true);
-    expect(warnings.length).toBe(1);
     store.check();
   });
 }
 
-test("when two threads write to their views of the same objects concurrently, no write is lost", async () => {
+test("when two threads write to their views of the same objects concurrently, each sees only its own writes", async () => {
   const store = freshStore();
   const objects = scaled(20, 60);
   const refs = Array.from({ length: objects }, (_, i) => store.put(new Int32Array(COUNT), { name: `o${i}` }));
@@ -388,7 +374,9 @@ test("when two threads write to their views of the same objects concurrently, no
         while (Atomics.load(gate, 0) < 2 * (o + 1));
         for (let i = 1; i < views[o]!.length; i += 2) views[o]![i] = i;
       }
-      say(views.every(view => view.every((value, i) => value === i)));
+      // The other thread may still be writing to the last object.
+      await hear();
+      say(views.every(view => view.every((value, i) => value === (i % 2 === 1 ? i : 0))));
       await hear();
     },
     store.name,
@@ -403,8 +391,9 @@ test("when two threads write to their views of the same objects concurrently, no
     while (Atomics.load(gate, 0) < 2 * (o + 1));
     for (let i = 0; i < COUNT; i += 2) views[o]![i] = i;
   }
+  worker.send("written");
   expect(await worker.next<boolean>()).toBe(true);
-  expect(views.every(view => view.every((value, i) => value === i))).toBe(true);
+  expect(views.every(view => view.every((value, i) => value === (i % 2 === 0 ? i : 0)))).toBe(true);
   expect(refs.every(ref => store.peek(ref)!.every(value => value === 0))).toBe(true);
   await worker.end();
 });
@@ -465,73 +454,13 @@ test("releasing a lease frees the written pages of its view", () => {
   expect(store.stats().tokens).toBe(2);
 });
 
-test("a write to a copied value neither changes the object nor causes a warning", async () => {
+test("a write to a copied value does not change the object", () => {
   const store = freshStore();
   const draft = store.allocate(Uint8Array, 1_000);
   const ref = draft.seal();
   const [one, two] = [store.peek(ref)!, store.lease(ref).value];
   one[0] = two[0] = 1;
   expect(store.peek(ref)![0]).toBe(0);
-  await Bun.sleep(0);
-  expect(warnings).toEqual([]);
-});
-
-test("a write causes only one warning if the process opened the store twice", async () => {
-  const store = freshStore();
-  const second = sameStore(store);
-  const ref = store.put(new Uint8Array(50_000), { name: "shared" });
-  store.peek(ref)![0] = 1;
-  second.peek("shared");
-  store.peek(ref);
-  await Bun.sleep(0);
-  expect(warnings.length).toBe(1);
-});
-
-test("a loop that writes to each of its inputs gets only 64 warnings", async () => {
-  const store = freshStore();
-  for (let i = 0; i < 100; i++) store.peek(store.put(new Uint8Array(40_000)))![0] = 1;
-  await Bun.sleep(0);
-  expect(warnings).toHaveLength(64);
-  expect(warnings.at(-1)).toContain("Further writes are not reported");
-});
-
-test("after writes to many objects at once, 16 warnings name one object each, and one counts the others", async () => {
-  const store = freshStore();
-  const refs = Array.from({ length: 100 }, () => store.put(new Uint8Array(40_000)));
-  const views = refs.map(ref => store.peek(ref)!);
-  for (const view of views) view[1] = view[2] = 1;
-  for (const ref of refs) store.peek(ref);
-  await Bun.sleep(0);
-  const counts = warnings.map(text => Number(text.match(/^(\d+) more objects of the store/)?.[1] ?? 1));
-  expect(counts).toEqual([...new Array(16).fill(1), 84]);
-  expect(new Set(warnings).size).toBe(17);
-  // Later writes cause warnings of their own again, but never a second one for the same object.
-  warnings.length = 0;
-  views[50]![3] = 1;
-  store.peek(refs[50]!)![4] = 1;
-  for (let i = 0; i < 40; i++) store.peek(store.put(new Uint8Array(40_000)))![5] = 1;
-  expect(await collected(() => warnings.length >= 40)).toBe(true);
-  expect(warnings.every(text => text.startsWith("the object "))).toBe(true);
-  expect(new Set(warnings).size).toBe(40);
-});
-
-test("a program that makes no further calls gets the warning in the next turn of its event loop", async () => {
-  const store = freshStore();
-  const view = store.peek(store.put(new Uint8Array(50_000)))!;
-  view[0] = 1;
-  expect(await collected(() => warnings.length === 1, 500)).toBe(true);
-});
-
-test("a program that exits right after its write still gets the warning", async () => {
-  const store = freshStore();
-  store.put(new Float64Array(10_000).fill(7), { name: "rows", pin: true });
-  const { out, err, end } = await ran(`${opened(store.name)}
-    const rows = store.peek("rows");
-    rows[5] = 1;
-    console.log(rows[5]);
-    process.exit(0);`);
-  expect([out, end]).toEqual(["1\n", 0]);
-  expect(err).toContain('"rows"');
 });
 
 test('with readonly: "trap", a write terminates the process with an error that names the object', async () => {

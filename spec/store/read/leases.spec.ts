@@ -3,22 +3,13 @@ import { promisify } from "node:util";
 import { deflate } from "node:zlib";
 import { InvalidArgumentError, NotSealedError } from "../../../src/index.ts";
 import { scaled } from "../../support/long.ts";
-import {
-  cleanUpAfterEach,
-  collected,
-  collectOnNode,
-  freshStore,
-  leasedCount,
-  lengthAfterEnd,
-  ON_BUN,
-  repetitions,
-} from "../fresh.ts";
+import { cleanUpAfterEach, collected, collectOnNode, freshStore, leasedCount, ON_BUN, repetitions } from "../fresh.ts";
 
 cleanUpAfterEach();
 
-test("the end of a `using` block detaches the views of a lease, which is released once they are collected", async () => {
+test("the end of a `using` block leaves the views of a lease valid, and it is released once they are collected", async () => {
   const store = freshStore();
-  const ref = store.put({ rows: new Float64Array(100_000).fill(2), tag: "t" });
+  using ref = store.put({ rows: new Float64Array(100_000).fill(2), tag: "t" });
   let rows: Float64Array;
   {
     using lease = store.lease(ref);
@@ -26,7 +17,7 @@ test("the end of a `using` block detaches the views of a lease, which is release
     expect(rows[5]).toBe(2);
     expect(store.stats().leases).toBe(1);
   }
-  expect(rows.length).toBe(lengthAfterEnd(100_000));
+  expect([rows.length, rows[5]]).toEqual([100_000, 2]);
   // Native code may still read them: see native-readers.spec.ts.
   expect([store.stats().leases, leasedCount(store)]).toEqual([0, 1]);
   rows = new Float64Array(0);
@@ -59,7 +50,7 @@ test("releasing a lease does not affect other views of the object", () => {
   two.release();
   expect(got[99_999]).toBe(8);
   expect(store.stats().leases).toBe(1);
-  expect(store.peek(ref)!.buffer === got.buffer).toBe(ON_BUN && store.shared);
+  expect(store.peek(ref)!.buffer === got.buffer).toBe(false);
 });
 
 test("a view that zlib reads stays valid and leased after its block has ended", async () => {
@@ -70,7 +61,7 @@ test("a view that zlib reads stays valid and leased after its block has ended", 
     using lease = store.lease(ref);
     compressed = promisify(deflate)(lease.value);
   }
-  expect([store.stats().leases, leasedCount(store)]).toEqual([ON_BUN ? 1 : 0, 1]);
+  expect([store.stats().leases, leasedCount(store)]).toEqual([0, 1]);
   expect(Bun.inflateSync((await compressed).subarray(2, -4) as Uint8Array<ArrayBuffer>)[1_999_999]).toBe(8);
   expect(await collected(() => leasedCount(store) === 0)).toBe(true);
   store.check();

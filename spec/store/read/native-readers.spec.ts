@@ -77,9 +77,12 @@ test("a lease lasts until all of its uses have ended, even if one of them fails 
   expect(leasedCount(store)).toBe(0);
 
   const twice = store.lease(ref);
-  const [first, second] = [50, 100].map(delay => twice.use(view => addon.read(view, 5, delay)));
+  const checked = Promise.withResolvers<void>();
+  const first = twice.use(view => addon.read(view, 5, 50));
+  const second = twice.use(view => addon.read(view, 5, 100).finally(() => checked.promise));
   expect(await first).toBe(0);
   expect(leasedCount(store)).toBe(1);
+  checked.resolve();
   expect(await second).toBe(0);
   collectOnNode();
   expect(leasedCount(store)).toBe(0);

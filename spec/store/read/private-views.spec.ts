@@ -27,7 +27,7 @@ const WAYS: Record<string, (store: Store, i: number) => Promise<Uint8Array>> = {
     return await store.get(second!);
   },
   "put under a name": (store, i) => {
-    store.put({ bytes: new Uint8Array(BYTES).fill(i) }, { name: `n/${i}` });
+    store.put({ bytes: new Uint8Array(BYTES).fill(i) }, { name: `n/${i}`, pin: false });
     return store.get<{ bytes: Uint8Array }>(`n/${i}`).then(({ bytes }) => bytes);
   },
   "put, and the view is written to": async (store, i) => {

@@ -1,5 +1,6 @@
 // When the memory of a view returns, and what a transfer does to other readers. spec/views has the slow consumers.
 
+import { ptr } from "bun:ffi";
 import { beforeEach, describe, expect, test } from "bun:test";
 import { Cache } from "../../../src/cache/index.ts";
 import { decode, Encoder, registerSerializer } from "../../../src/codec/index.ts";
@@ -144,15 +145,18 @@ describe("after a transfer", () => {
   });
 });
 
+/** A collection returns copies of smaller arrays. */
+const MAPPED = 1 << 20;
+
 test("a collection is released with its lease, apart from the arrays that Node.js has read from it", async () => {
   const store = freshStore();
-  const ref = store.put(SharedMap.from<string, unknown>({ text: "text", rows: filled(1) }));
+  const ref = store.put(SharedMap.from<string, unknown>({ text: "text", rows: new Uint8Array(MAPPED) }));
   expect(store.lease(ref).use(map => map.get("text"))).toBe("text");
   expect(leasedCount(store)).toBe(0);
   const kept = new Set([store.lease(ref).use(map => map.get("rows") as Uint8Array)]);
   expect([Array.from(kept, rows => rows.length), leasedCount(store)]).toEqual([
     // The collections of an in-process store return copies.
-    [store.shared ? lengthAfterEnd(LARGE) : LARGE],
+    [store.shared ? lengthAfterEnd(MAPPED) : MAPPED],
     ON_BUN || !store.shared ? 0 : 1,
   ]);
   kept.clear();
@@ -172,11 +176,11 @@ test("a collection retires at once, apart from the arrays that Node.js has read 
   await retired();
   expect([leasedCount(store), map.size]).toEqual([0, 1]);
 
-  publish(store, SharedMap.from({ rows: filled(2) }));
+  publish(store, SharedMap.from({ rows: new Uint8Array(MAPPED).fill(2) }));
   const rows = current.value!.get("rows")!;
   await retired();
   for (let i = 0; i < 10; i++) store.put(filled(9), { pin: true });
-  expect([rows.length, rows[LARGE - 1]]).toEqual(ON_BUN && store.shared ? [0, undefined] : [LARGE, 2]);
+  expect([rows.length, rows[MAPPED - 1]]).toEqual(ON_BUN && store.shared ? [0, undefined] : [MAPPED, 2]);
 });
 
 class Kept {
@@ -252,14 +256,25 @@ if (!ON_BUN)
       expect(Kept.all).toEqual([filled(1)]);
     });
 
-    test("garbage views of many objects are collected, but repeated gets of one cause no collection", () => {
+    test("garbage views of many objects are collected, but repeated gets of a small one cause no collection", () => {
       const store = freshStore({ capacity: "64MiB" });
-      const refs = Array.from({ length: 12 }, () => store.put(bytes.subarray(0, MIB)));
-      for (let i = 0; i < 100; i++) store.peek(refs[0]!);
+      // With names, because large unnamed objects are another cause of collections.
+      const refs = Array.from({ length: 12 }, (_, i) => store.put(bytes.subarray(0, MIB), { name: `${i}` }));
+      const small = store.put(filled(1), { name: "small" });
+      for (let i = 0; i < 100; i++) store.peek(small);
       expect(store.stats().forcedYoungCollections).toBe(0);
       for (const ref of refs) store.peek(ref);
       expect(store.stats()).toMatchObject({ forcedYoungCollections: 1, forcedCollections: 0 });
       expect(leasedCount(store)).toBeLessThan(6);
+    });
+
+    test("repeated gets of a large object reuse a few mappings, without a full collection", async () => {
+      const store = freshStore({ capacity: "64MiB" });
+      const ref = store.put(bytes.subarray(0, MIB));
+      const addresses = new Set<number>();
+      for (let i = 0; i < 100; i++) addresses.add(await Bun.sleep(1).then(() => ptr(store.peek(ref)!)));
+      expect(addresses.size).toBeLessThan(100);
+      expect(store.stats().forcedCollections).toBe(0);
     });
 
     test('with gc: "never", another process gets the memory of ended leases', async () => {
@@ -310,6 +325,8 @@ if (!ON_BUN)
 
 test("a young collection releases the values of gets that had to wait", async () => {
   const store = freshStore({ capacity: "16MiB" });
+  // The garbage of earlier tests would start a full collection meanwhile, which promotes the views.
+  Bun.gc(true);
   const getLater = async (name: string) => {
     const value = store.get<Uint8Array>(name);
     store.put(filled(1), { name })[Symbol.dispose]();
@@ -322,4 +339,27 @@ test("a young collection releases the values of gets that had to wait", async ()
   await Bun.sleep(20);
   // A collection of the engine may have promoted a few.
   expect(leasedCount(store)).toBeLessThan(20);
+});
+
+test("frames that a stream's budget allowed get a full collection once it has ended", async () => {
+  const store = freshStore({ capacity: "1GiB" });
+  const child = startProcess(
+    async ({ plasmid, say }, name: string, directory: string) => {
+      using store = plasmid.Store.open(name, { directory });
+      const frame = new Uint8Array(2 * 2 ** 20);
+      const last: Uint8Array[] = [];
+      for (let i = 0; i < 150; i++) {
+        store.put(frame, { name: "frame", replace: true });
+        if (last.push(await store.get<Uint8Array>("frame")) > 12) last.shift();
+      }
+      const pause = () => new Promise(resolve => setTimeout(resolve, 10));
+      await pause();
+      const before = store.stats().forcedCollections;
+      while (store.stats().forcedCollections === before) await pause();
+      say(last.length);
+    },
+    store.name,
+    directory,
+  );
+  expect(await child.line()).toBe("12");
 });

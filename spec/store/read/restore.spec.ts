@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { constants, renameSync } from "node:fs";
+import { constants, readFileSync, renameSync } from "node:fs";
 import { open } from "node:fs/promises";
 import {
   AbortedError,
@@ -108,10 +108,12 @@ test("another thread verifies an oversize object, once for all gets", async () =
   files.mend();
   const views = await Promise.all([store.get(ref), store.get<Float64Array>("large"), store.get(ref)]);
   for (const view of views) expect(view).toEqual(value);
-  // The object is mapped from now on, so no file is needed.
-  deafFiles(root);
-  expect(await store.get(ref)).toEqual(value);
-  expect(store.getSync(ref)[7]).toBe(value[7]!);
+  // Further reads map the file again, without reading it.
+  const bytesRead = () => Number(readFileSync("/proc/self/io", "utf8").match(/rchar: (\d+)/)![1]);
+  const before = bytesRead();
+  const further = [await store.get(ref), store.getSync(ref)];
+  expect(bytesRead() - before).toBeLessThan(value.byteLength);
+  expect(further).toEqual([value, value]);
   expect(views.length).toBe(3);
 });
 

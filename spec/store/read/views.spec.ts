@@ -8,9 +8,9 @@ cleanUpAfterEach();
 test("a view keeps its object alive until the view is collected", async () => {
   const store = freshStore();
   let view: Uint8Array | null = store.peek(store.put(new Uint8Array(1_000_000).fill(1)))!;
-  // The ref is gone, and space is short, so an object without a holder would be evicted.
+  // The ref is gone, so the space of an object without a holder would be reused.
   const press = () => {
-    for (let i = 0; i < 40; i++) store.put(new Uint8Array(500_000).fill(2));
+    for (let i = 0; i < 40; i++) store.put(new Uint8Array(500_000).fill(2), { pin: false });
   };
   press();
   Bun.gc(true);
@@ -27,7 +27,7 @@ test("a transferred buffer keeps its object alive until the buffer is collected"
   const ref = store.put(new Uint8Array(1_000_000).fill(1));
   let moved: ArrayBuffer | null = (store.peek(ref)!.buffer as ArrayBuffer).transfer();
   store.free(ref);
-  for (let i = 0; i < 60; i++) store.put(new Uint8Array(500_000).fill(2));
+  for (let i = 0; i < 60; i++) store.put(new Uint8Array(500_000).fill(2), { pin: false });
   Bun.gc(true);
   expect(store.stats().leases).toBe(1);
   expect(new Uint8Array(moved).every(byte => byte === 1)).toBe(true);
@@ -38,7 +38,7 @@ test("a transferred buffer keeps its object alive until the buffer is collected"
 
 test("a buffer that was transferred to a Worker keeps its object alive until the Worker is terminated", async () => {
   const store = freshStore();
-  const ref = store.put(new Uint8Array(1_000_000).fill(1));
+  using ref = store.put(new Uint8Array(1_000_000).fill(1));
   const worker = startWorker(async ({ say, hear }) => {
     const buffer = (await hear()) as unknown as ArrayBuffer;
     const bytes = new Uint8Array(buffer);
@@ -56,7 +56,7 @@ test("a buffer that was transferred to a Worker keeps its object alive until the
   transfer();
   expect(await worker.next<string>()).toBe("here");
   store.free(ref);
-  for (let i = 0; i < 60; i++) store.put(new Uint8Array(500_000).fill(2));
+  for (let i = 0; i < 60; i++) store.put(new Uint8Array(500_000).fill(2), { pin: false });
   Bun.gc(true);
   expect(store.stats().leases).toBe(1);
   worker.send("look");
@@ -68,7 +68,7 @@ test("a buffer that was transferred to a Worker keeps its object alive until the
 
 test("a Worker's own views are released with the Worker", async () => {
   const store = freshStore();
-  const ref = store.put(new Uint8Array(1_000_000).fill(1));
+  using ref = store.put(new Uint8Array(1_000_000).fill(1));
   const worker = startWorker(
     async ({ plasmid, say, hear }, name, directory, text) => {
       const store = plasmid.Store.open(name, { directory, mustExist: true });
@@ -94,7 +94,7 @@ test("views stay valid after their store is closed", () => {
   store.close();
   expect(view.every(byte => byte === 1)).toBe(true);
   const other = freshStore();
-  for (let i = 0; i < 60; i++) other.put(new Uint8Array(500_000).fill(2));
+  for (let i = 0; i < 60; i++) other.put(new Uint8Array(500_000).fill(2), { pin: false });
   Bun.gc(true);
   expect(view.every(byte => byte === 1)).toBe(true);
 });

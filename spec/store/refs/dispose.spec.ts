@@ -29,8 +29,8 @@ test("a disposed ref can still read its object while something else retains the 
   const store = freshStore({ capacity: "1MiB" });
   const text = "x".repeat(1000);
   const [pinned] = store.putMany([text], { pin: true });
-  const [lost, kept] = store.putMany([text, text]);
-  const found = store.put(text, { name: "found" });
+  const [lost, kept] = store.putMany([text, text], { pin: false });
+  const found = store.put(text, { name: "found", pin: false });
   const same = store.find("found")!;
   for (const ref of [pinned!, lost!, found]) {
     ref[Symbol.dispose]();
@@ -38,7 +38,7 @@ test("a disposed ref can still read its object while something else retains the 
   }
   expect([pinned!, lost!, kept!, found].map(ref => store.peek(ref))).toEqual([text, text, text, text]);
   expect([handles(store, kept!), handles(store, found)]).toEqual([1, 1]);
-  for (let i = 0; i < 9000; i++) store.put(text)[Symbol.dispose]();
+  for (let i = 0; i < 9000; i++) store.put(text, { pin: false })[Symbol.dispose]();
   expect([pinned!, kept!, found, same].map(ref => store.peek(ref))).toEqual([text, text, text, text]);
   expect(() => store.peek(lost!)).toThrow(ObjectLostError);
   expect(lost!.equals(ObjectRef.parse(String(lost)))).toBe(true);

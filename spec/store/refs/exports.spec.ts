@@ -8,13 +8,13 @@ import {
   type Store,
   TableFullError,
 } from "../../../src/index.ts";
-import { cleanUpAfterEach, directory, freshStore, sameStore } from "../fresh.ts";
+import { cleanUpAfterEach, directory, freshStore } from "../fresh.ts";
 import { startProcess } from "../process.ts";
 
 cleanUpAfterEach();
 
 function press(store: Store): void {
-  for (let i = 0; i < 3000; i++) store.put("y".repeat(1000));
+  for (let i = 0; i < 3000; i++) store.put("y".repeat(1000), { pin: false });
 }
 
 function pinsOf(store: Store, ref: ObjectRef | string): number | undefined {
@@ -22,8 +22,8 @@ function pinsOf(store: Store, ref: ObjectRef | string): number | undefined {
   return [...store.objects()].find(info => info.ref === text)?.pins;
 }
 
-/** Waits until the object of the text is evicted. Dead clients are detected only while there is a waiter. */
-async function evicted(store: Store, text: string): Promise<boolean> {
+/** Waits until the object of the text is gone. Dead clients are detected only while there is a waiter. */
+async function isGone(store: Store, text: string): Promise<boolean> {
   for (let i = 0; i < 100; i++) {
     await store.get("nothing", { timeout: 150 }).catch(() => {});
     Bun.gc(true);
@@ -36,32 +36,17 @@ async function evicted(store: Store, text: string): Promise<boolean> {
 test("printing a ref does not pin its object", () => {
   const store = freshStore();
   const ref = store.put("x");
-  for (const text of [`${ref}`, ref.toString(), Bun.inspect(ref), inspect({ ref }), Bun.inspect([ref])]) {
+  for (const text of [
+    `${ref}`,
+    ref.toString(),
+    Bun.inspect(ref),
+    inspect({ ref }),
+    Bun.inspect([ref]),
+    JSON.stringify({ ref }),
+  ]) {
     expect(text).toContain("plasmid:");
   }
   expect(pinsOf(store, ref)).toBe(0);
-});
-
-test("JSON.stringify pins an object only once, also for repeated calls and for several refs", () => {
-  const store = freshStore();
-  const ref = store.put("x");
-  const again = sameStore(store).parse(String(ref));
-  for (let i = 0; i < 1000; i++)
-    expect(JSON.parse(JSON.stringify({ ref, again }))).toEqual({ ref: `${ref}`, again: `${ref}` });
-  expect(pinsOf(store, ref)).toBe(1);
-  expect(store.stats().objects).toBe(1);
-  store.check();
-});
-
-test("an object can be unpinned once for each time that its ref was serialized to JSON", () => {
-  const store = freshStore();
-  const ref = store.put("x", { pin: true });
-  JSON.stringify([ref, ref]);
-  expect(pinsOf(store, ref)).toBe(2);
-  for (const _ of [1, 2, 3]) store.unpin(ref);
-  expect(pinsOf(store, ref)).toBe(0);
-  expect(() => store.unpin(ref)).toThrow(NotPinnedError);
-  store.check();
 });
 
 test("the pins of process-owned exports are released when the process is killed, and other pins stay", async () => {
@@ -69,9 +54,8 @@ test("the pins of process-owned exports are released when the process is killed,
   const child = startProcess(
     async ({ plasmid, say }, name, directory) => {
       const there = plasmid.Store.open(name, { directory });
-      const texts = ["json", "owned", "timed", "plain"].map(text => {
+      const texts = ["owned", "timed", "plain"].map(text => {
         const ref = there.put(text);
-        if (text === "json") return JSON.parse(JSON.stringify(ref));
         if (text === "owned") return ref.export({ owner: "process" });
         return text === "timed" ? ref.export({ ttl: 3_600_000 }) : ref.export();
       });
@@ -81,41 +65,42 @@ test("the pins of process-owned exports are released when the process is killed,
     store.name,
     directory,
   );
-  const [json, owned, timed, plain] = await child.json<string[]>();
+  const [owned, timed, plain] = await child.json<string[]>();
   press(store);
-  for (const text of [json!, owned!, timed!, plain!]) expect(pinsOf(store, text)).toBe(1);
+  for (const text of [owned!, timed!, plain!]) expect(pinsOf(store, text)).toBe(1);
   const owner = store.holders(ObjectRef.parse(owned!)).filter(({ kind }) => kind === "pin");
   expect(owner).toEqual([{ pid: child.pid, kind: "pin", count: 1 }]);
   await child.kill();
-  expect(await evicted(store, owned!)).toBe(true);
-  expect(store.holders(json!)).toContainEqual({ pid: 0, kind: "pin", count: 1 });
+  expect(await isGone(store, owned!)).toBe(true);
   expect(store.peek(store.parse<string>(timed!))).toBe("timed");
   expect(store.peek(store.parse<string>(plain!))).toBe("plain");
   store.check();
 });
 
-test("the pins of process-owned exports are released when the process closes the store, and JSON pins stay", async () => {
+test("the pins of process-owned exports are released when the process closes the store, and other pins stay", async () => {
   const store = freshStore({ capacity: "1MiB" });
   const child = startProcess(
     ({ plasmid, say }, name, directory) => {
       using there = plasmid.Store.open(name, { directory });
-      const refs = there.putMany(["json", "owned"]);
-      say([JSON.parse(JSON.stringify(refs[0])), refs[1]!.export({ owner: "process" })]);
+      const refs = there.putMany(["plain", "owned"]);
+      say([refs[0]!.export(), refs[1]!.export({ owner: "process" })]);
     },
     store.name,
     directory,
   );
-  const [json, owned] = await child.json<string[]>();
+  const [plain, owned] = await child.json<string[]>();
   await child.exited;
-  expect(await evicted(store, owned!)).toBe(true);
-  expect(store.holders(json!)).toContainEqual({ pid: 0, kind: "pin", count: 1 });
+  expect(await isGone(store, owned!)).toBe(true);
+  expect(store.holders(plain!)).toContainEqual({ pid: 0, kind: "pin", count: 1 });
   expect(store.stats().reapedTotal).toBe(0);
   store.check();
 });
 
 test("an expired pin no longer counts, and its object can be evicted", async () => {
   const store = freshStore({ capacity: "1MiB" });
-  const texts = Array.from({ length: 8 }, (_, i) => store.put(new Uint8Array(120_000).fill(i)).export({ ttl: 300 }));
+  const texts = Array.from({ length: 8 }, (_, i) =>
+    store.put(new Uint8Array(120_000).fill(i), { pin: false }).export({ ttl: 300 }),
+  );
   Bun.gc(true);
   await Bun.sleep(350);
   expect(pinsOf(store, texts[0]!)).toBe(0);
@@ -135,12 +120,7 @@ test("a put that waits for space gets it when a pin expires", async () => {
 test("an exported ref string can be adopted only once, and adoption releases its pin", () => {
   const store = freshStore();
   const ref = store.put("x");
-  for (const text of [
-    ref.export(),
-    ref.export({ ttl: 60_000 }),
-    ref.export({ owner: "process" }),
-    JSON.parse(JSON.stringify(ref)),
-  ]) {
+  for (const text of [ref.export(), ref.export({ ttl: 60_000 }), ref.export({ owner: "process" })]) {
     expect(pinsOf(store, ref)).toBeGreaterThan(0);
     const before = pinsOf(store, ref)!;
     expect(store.peek(store.parse<string>(text, { adopt: true }))).toBe("x");
@@ -150,6 +130,14 @@ test("an exported ref string can be adopted only once, and adoption releases its
   expect(pinsOf(store, ref)).toBe(0);
   expect(() => store.parse(String(ref), { adopt: true })).toThrow(NotPinnedError);
   store.check();
+});
+
+test("adopting a string that was never exported advises to export the ref", () => {
+  const store = freshStore();
+  using ref = store.put("x");
+  for (const text of [String(ref), JSON.parse(JSON.stringify(ref))]) {
+    expect(() => store.parse(text, { adopt: true })).toThrow(/never exported.*ref\.export\(\)/);
+  }
 });
 
 test("adopting a plain ref string leaves the name's pin and the pins of other exports", () => {
@@ -173,15 +161,14 @@ test("an adopted ref keeps its object alive until the ref is collected", async (
   press(store);
   expect(store.peek(ref)).toBe("x");
   ref = null;
-  expect(await evicted(store, text)).toBe(true);
+  expect(await isGone(store, text)).toBe(true);
 });
 
 test("free releases all pins of an object", () => {
   const store = freshStore();
   const ref = store.put("x");
   const texts = [ref.export(), ref.export({ ttl: 60_000 }), ref.export({ owner: "process" })];
-  JSON.stringify(ref);
-  expect(pinsOf(store, ref)).toBe(4);
+  expect(pinsOf(store, ref)).toBe(3);
   store.free(ref);
   for (const text of texts) expect(() => store.parse(text, { adopt: true })).toThrow(FreedError);
   expect(() => ref.export({ ttl: 1 })).toThrow(FreedError);
@@ -210,19 +197,6 @@ test("invalid options of an export are refused", () => {
   expect(() => ref.export({ owner: "me" as "process" })).toThrow("owner");
   expect(pinsOf(store, ref)).toBe(0);
   expect(ref.export({})).toBe(String(ref));
-});
-
-test("structuredClone and postMessage turn a ref into a plain object, which a store refuses", () => {
-  const store = freshStore();
-  const ref = store.put("x");
-  const { port1 } = new MessageChannel();
-  for (const value of [ref, ObjectRef.parse(String(ref))]) {
-    expect(() => store.peek(structuredClone(value))).toThrow(InvalidArgumentError);
-    port1.postMessage(value);
-  }
-  port1.close();
-  expect([ref]).toEqual([ref]);
-  expect(ref).toEqual(store.parse(String(ref)) && ref);
 });
 
 test("unpin with an exported ref string releases that export's pin, and leaves the object's other pins", () => {

@@ -43,11 +43,11 @@ function startReceiver(store: Store, text: string): Child {
 
 /** Puts more than the capacity. Returns whether the object of the text still exists. */
 function outlives(store: Store, text: string): boolean {
-  for (let i = 0; i < 3000; i++) store.put("y".repeat(1000));
+  for (let i = 0; i < 3000; i++) store.put("y".repeat(1000), { pin: false });
   return store.contains(ObjectRef.parse(text));
 }
 
-/** Returns whether the object is evicted at last. A dead client is reaped only while there is a waiter. */
+/** Returns whether the object is removed at last. A dead client is reaped only while there is a waiter. */
 async function ends(store: Store, text: string): Promise<boolean> {
   for (let i = 0; i < 100; i++) {
     await store.get("nothing", { timeout: 150 }).catch(() => {});
@@ -56,7 +56,7 @@ async function ends(store: Store, text: string): Promise<boolean> {
   return false;
 }
 
-test("an object is evicted if its sender dies before the export", async () => {
+test("an object is removed if its sender dies before the export", async () => {
   const store = freshStore({ capacity: "1MiB" });
   const sender = startSender(store);
   const text = await sender.line();

@@ -10,7 +10,7 @@ removeFoldersAfterEach();
 const MIB = 1 << 20;
 
 function press(store: Store): void {
-  for (let i = 0; i < 40; i++) store.put(new Uint8Array(MIB / 2));
+  for (let i = 0; i < 40; i++) store.put(new Uint8Array(MIB / 2), { pin: false });
 }
 
 function pinsOf(store: Store, name: string): number | undefined {
@@ -45,11 +45,11 @@ for (const [way, putUnder] of Object.entries(WAYS)) {
   });
 }
 
-test("the pin of a name is released when the name is freed, or replaced without a pin", async () => {
+test("the pin of a name is released when the name is freed, or replaced with pin: false", async () => {
   const store = freshStore({ capacity: "8MiB" });
   (() => store.put(1, { name: "n", pin: "name" }))();
   const { ref } = [...store.objects()].find(info => info.name === "n")!;
-  (() => store.put(2, { name: "n", replace: true }))();
+  (() => store.put(2, { name: "n", replace: true, pin: false }))();
   const gone = () => {
     press(store);
     return ![...store.objects()].some(info => info.ref === ref || info.name === "n");
@@ -100,8 +100,10 @@ test("the pin of a name outlasts the Store that put the object", () => {
   expect(other.peek("n")).toBe("kept");
 });
 
-test('without a name, `pin: "name"` is an ordinary pin', () => {
+test('without a name, `pin: "name"` is refused, because nothing would end the pin', () => {
   const store = freshStore();
-  const refs = [store.put(1, { pin: "name" }), store.allocate(Uint8Array, 10, { pin: "name" }).seal()];
-  for (const ref of refs) expect(store.holders(ref)).toContainEqual({ pid: 0, kind: "pin", count: 1 });
+  expect(() => store.put(1, { pin: "name" })).toThrow("has no name");
+  expect(() => store.putMany([1, 2], { names: ["a"], pin: "name" })).toThrow("has no name");
+  expect(() => store.allocate(Uint8Array, 10, { pin: "name" })).toThrow("has no name");
+  expect(store.stats().objects).toBe(0);
 });

@@ -185,7 +185,7 @@ test("a ref string always refers to its object, and cannot be a name", async () 
 
 test("a read by ref string leaves no handle", async () => {
   const store = freshStore();
-  const [small, large] = [store.put(1), store.put(new Uint8Array(100_000))] as const;
+  const [small, large] = [store.put(1, { pin: true }), store.put(new Uint8Array(100_000), { pin: true })] as const;
   for (const ref of [small, large]) {
     const text = String(ref);
     ref[Symbol.dispose]();
@@ -208,12 +208,12 @@ test("a get by ref string waits for its draft to be sealed", async () => {
   expect([await value, await ready]).toEqual([new Uint8Array(3), { ready: [text], pending: [] }]);
 });
 
-test("a pin protects an object from eviction, and a name does not", () => {
+test("a name protects an object from eviction, unless it has pin: false", () => {
   const store = freshStore({ capacity: "1MiB" });
-  store.put("x".repeat(1000), { name: "cache" });
-  store.put("x".repeat(1000), { name: "kept", pin: true });
+  store.put("x".repeat(1000), { name: "cache", pin: false });
+  store.put("x".repeat(1000), { name: "kept" });
   Bun.gc(true);
-  for (let i = 0; i < 3000; i++) store.put("y".repeat(1000));
+  for (let i = 0; i < 3000; i++) store.put("y".repeat(1000), { pin: false });
   expect(store.contains("cache")).toBe(false);
   expect(store.peek("kept")).toBe("x".repeat(1000));
   store.check();

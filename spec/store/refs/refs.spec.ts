@@ -12,10 +12,10 @@ import { cleanUpAfterEach, collected, freshStore, sameStore } from "../fresh.ts"
 cleanUpAfterEach();
 
 function press(store: ReturnType<typeof freshStore>): void {
-  for (let i = 0; i < 3000; i++) store.put("y".repeat(1000));
+  for (let i = 0; i < 3000; i++) store.put("y".repeat(1000), { pin: false });
 }
 
-test("a ref keeps its object alive, and an object without a ref can be evicted", async () => {
+test("a ref keeps its object alive, and the object goes with the ref", async () => {
   const store = freshStore({ capacity: "1MiB" });
   let ref: ObjectRef<string> | null = store.put("kept");
   const text = ref.toString();
@@ -56,7 +56,7 @@ test("a container retains the objects that it refers to, directly and indirectly
   store.check();
 });
 
-test("after a container is freed, its contents become evictable step by step", async () => {
+test("after a container is freed, its contents are removed step by step", async () => {
   const store = freshStore();
   const before = store.stats().objects;
   let refs: ObjectRef[] | null = store.putMany(Array.from({ length: 5000 }, (_, i) => i));
@@ -69,8 +69,7 @@ test("after a container is freed, its contents become evictable step by step", a
     await collected(() => {
       // Each call does a bounded part of the work.
       for (let i = 0; i < 50; i++) store.stats();
-      const { objects, evictable } = store.stats();
-      return objects - evictable <= before + 1;
+      return store.stats().objects <= before + 1;
     }),
   ).toBe(true);
   store.check();
@@ -189,12 +188,12 @@ test("an export pins its object and works in another Store, and printing a ref p
   const text = ref.export();
   expect(pins()).toBe(1);
   expect(JSON.parse(JSON.stringify({ ref })).ref).toBe(text);
-  expect(pins()).toBe(2);
+  expect(pins()).toBe(1);
   const other = sameStore(store);
   const unbound = ObjectRef.parse<{ x: number }>(text);
   expect(other.peek(unbound)).toEqual({ x: 1 });
   expect(unbound.export()).toBe(text);
-  expect(pins()).toBe(3);
+  expect(pins()).toBe(2);
   expect(other.peek(other.parse<{ x: number }>(text))).toEqual({ x: 1 });
   store.free(ref);
   expect(() => other.parse(text)).toThrow(FreedError);
@@ -203,7 +202,7 @@ test("an export pins its object and works in another Store, and printing a ref p
 
 test("a parsed ref keeps its object alive once it has been used", () => {
   const store = freshStore({ capacity: "1MiB" });
-  const ref = (() => ObjectRef.parse<string>(store.put("kept").toString()))();
+  const ref = (() => ObjectRef.parse<string>(store.put("kept", { pin: false }).toString()))();
   expect(store.peek(ref)).toBe("kept");
   Bun.gc(true);
   press(store);
@@ -224,7 +223,7 @@ test("a ref string with a wrong slot refers to no object, even if that slot is o
 test("refs of a closed Store can be used in another, and still keep their objects alive", () => {
   const store = freshStore({ capacity: "1MiB" });
   const other = sameStore(store);
-  const ref = store.put("kept");
+  const ref = store.put("kept", { pin: false });
   expect(other.peek(ref)).toBe("kept");
   store.close();
   expect(other.peek(ref)).toBe("kept");

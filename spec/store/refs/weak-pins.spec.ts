@@ -1,18 +1,26 @@
 import { describe, expect, test } from "bun:test";
 import { NotPinnedError, ObjectRef, type OpenOptions, Store, StoreFullError } from "../../../src/index.ts";
+import { ExportFlag } from "../../../src/native/code.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../fresh.ts";
 import { startProcess } from "../process.ts";
 
-// The pin of a ref in JSON becomes weak when its process ends or closes the store.
+// In 0.8 and earlier, `JSON.stringify(ref)` created a shared pin, which becomes weak when its process ends or closes
+// the store. Their stores may still have such pins.
 
 cleanUpAfterEach();
 
 const BYTES = 100_000;
 
 const bytesOf = (fill: number) => new Uint8Array(BYTES).fill(fill);
-const logged = (ref: ObjectRef): string => JSON.parse(JSON.stringify(ref));
 const isThere = (store: Store, text: string) => store.objects().some(({ ref }) => ref === text);
+
+/** Gives the object a shared pin, and returns its string. */
+function logged(store: Store, ref: ObjectRef): string {
+  const { segment } = store.internals;
+  segment.check(segment.byRef.export(ref, ExportFlag.SHARED, 0));
+  return String(ref);
+}
 
 /** Runs `write` on a new store, closes it, and opens it again. Returns that Store and the texts. */
 function afterClose(options: OpenOptions, write: (store: Store) => string[]): [Store, string[]] {
@@ -23,17 +31,19 @@ function afterClose(options: OpenOptions, write: (store: Store) => string[]): [S
 }
 
 const logMany = (count: number) => (store: Store) =>
-  Array.from({ length: count }, (_, i) => logged(store.put(bytesOf(i))));
+  Array.from({ length: count }, (_, i) => logged(store, store.put(bytesOf(i), { pin: false })));
 
 /** Puts several times the capacity, as garbage that the store must collect. */
 function churn(store: Store): void {
-  for (let i = 0; i < 30; i++) store.put(bytesOf(255));
+  for (let i = 0; i < 30; i++) store.put(bytesOf(255), { pin: false });
 }
 
 for (const eviction of ["sieve", "lru"] as const) {
   describe(eviction, () => {
     test("a weakly pinned object and the objects it contains are evicted last", () => {
-      const [store, [text]] = afterClose({ eviction }, first => [logged(first.put([first.put(bytesOf(7))]))]);
+      const [store, [text]] = afterClose({ eviction }, first => [
+        logged(first, first.put([first.put(bytesOf(7))], { pin: false })),
+      ]);
       churn(store);
       expect(store.peek(store.peek<ObjectRef[]>(text!)![0]!)).toEqual(bytesOf(7));
       store.check();
@@ -54,13 +64,17 @@ for (const end of ["exit", "SIGKILL"]) {
   test(`a weakly pinned object survives when its process ends by ${end}`, async () => {
     const store = freshStore({ capacity: "1MiB" });
     const child = startProcess(
-      ({ plasmid, say }, name, directory, end) => {
-        say([JSON.parse(JSON.stringify(plasmid.Store.open(name, { directory }).put("kept")))]);
+      ({ plasmid, say }, name, directory, end, flags) => {
+        const there = plasmid.Store.open(name, { directory });
+        const ref = there.put("kept", { pin: false });
+        there.internals.segment.byRef.export(ref, flags, 0);
+        say([String(ref)]);
         if (end === "SIGKILL") process.kill(process.pid, end);
       },
       store.name,
       directory,
       end,
+      ExportFlag.SHARED,
     );
     const [text] = await child.json<string[]>();
     await child.exited;
@@ -80,7 +94,7 @@ test("putAsync and drafts also reclaim weakly pinned space, even with no time to
 
 test("weak pins cannot fill the object table, not even those of pinned objects", () => {
   const [store] = afterClose({ maxObjects: 64 }, first =>
-    Array.from({ length: 32 }, (_, i) => logged(first.put(i, { pin: i < 8 }))),
+    Array.from({ length: 32 }, (_, i) => logged(first, first.put(i, { pin: i < 8 }))),
   );
   for (let i = 8; i < 64; i++) store.put(i, { pin: true });
   expect(store.stats().objects).toBe(64);
@@ -117,7 +131,7 @@ test("the exports of all exited processes share one pin, and each can be unpinne
   let text = "";
   for (let i = 0; i < 3; i++) {
     using store = freshStore({}, name);
-    text = logged(i === 0 ? store.put(1) : store.parse(text));
+    text = logged(store, i === 0 ? store.put(1) : store.parse(text));
   }
   const store = freshStore({}, name);
   expect([...store.objects()].map(({ pins }) => pins)).toEqual([1]);
@@ -129,7 +143,7 @@ test("the exports of all exited processes share one pin, and each can be unpinne
 });
 
 test("unpin removes a permanent pin before a weak one", () => {
-  const [store, [text]] = afterClose({}, first => [logged(first.put(new Uint8Array(900_000), { pin: true }))]);
+  const [store, [text]] = afterClose({}, first => [logged(first, first.put(new Uint8Array(900_000), { pin: true }))]);
   store.unpin(text!);
   store.put(new Uint8Array(900_000));
   expect(store.contains(ObjectRef.parse(text!))).toBe(false);

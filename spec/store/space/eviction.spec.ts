@@ -3,6 +3,7 @@ import { InvalidArgumentError, type OpenOptions, Store } from "../../../src/inde
 import { Segment } from "../../../src/native/segment.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore, withSegment } from "../fresh.ts";
 import { lockOwner, stopInLock } from "../lock-holder.ts";
+import { putEvictable } from "./evictable.ts";
 
 cleanUpAfterEach();
 
@@ -19,7 +20,7 @@ class Cache {
 
   put(key: number, bytes = 8): void {
     const { core, at, words } = this.#segment;
-    const token = this.#segment.check(core.plasmid_put_small(at, bytes));
+    const token = this.#segment.check(putEvictable(this.#segment, bytes));
     this.#refs.set(key, [...words.subarray(0, 5)] as Ref);
     core.plasmid_forget(at, token);
   }
@@ -180,10 +181,10 @@ test("a store keeps the eviction policy that it was created with", () => {
   store.check();
 });
 
-test("replaced objects are evicted before objects that have a name", () => {
+test("replaced objects are removed before any object is evicted", () => {
   const store = freshStore(small);
   const names = range(0, 40).map(key => `cached/${key}`);
-  for (const name of names) store.put(1, { name });
+  for (const name of names) store.put(1, { name, pin: false });
   for (const turn of range(0, 40)) {
     // The refs end with this Store, so that the replaced objects are unreferenced.
     using other = sameStore(store);

@@ -108,7 +108,7 @@ test("the error of a fragmented store says so, and names a capacity that works",
 test("evictable objects between scattered pins count as fragmented space", () => {
   const store = freshStore({ capacity: "4MiB", fullTimeout: 0 });
   for (let i = 0; i < 7; i++) {
-    store.put(new Uint8Array(500_000))[Symbol.dispose]();
+    store.put(new Uint8Array(500_000), { pin: false })[Symbol.dispose]();
     store.put(new Uint8Array(20_000), { pin: true });
   }
   expect(() => store.put(new Uint8Array(2_000_000))).toThrow("fragmented");
@@ -136,14 +136,14 @@ test("a full object table causes an error until some refs are collected", () => 
   store.check();
 });
 
-test("unreferenced objects are evicted, the least recently used first", () => {
+test("objects with pin: false are evicted, the least recently used first", () => {
   const store = freshStore({ capacity: "1MiB" });
-  for (let i = 0; i < 8; i++) store.put(new Uint8Array(100_000).fill(i), { name: `cache/${i}` });
+  for (let i = 0; i < 8; i++) store.put(new Uint8Array(100_000).fill(i), { name: `cache/${i}`, pin: false });
   Bun.gc(true);
   // The objects are used in this order, so 2 is evicted first, and 0 and 1 stay.
   for (const i of [2, 3, 4, 5, 6, 7, 0, 1]) store.lease(`cache/${i}`).release();
   for (let i = 8; i < 12; i++) {
-    store.put(new Uint8Array(100_000).fill(i), { name: `cache/${i}` });
+    store.put(new Uint8Array(100_000).fill(i), { name: `cache/${i}`, pin: false });
     Bun.gc(true);
   }
   const there = Array.from({ length: 12 }, (_, i) => i).filter(i => store.contains(`cache/${i}`));
@@ -159,17 +159,17 @@ test("the garbage of an idle process is collected when another process needs spa
   const child = startProcess(
     async ({ plasmid, say, hear }, name, directory) => {
       const store = plasmid.Store.open(name, { directory, mustExist: true });
-      for (let i = 0; i < 7; i++) {
-        const view = store.peek(store.put(new Uint8Array(1_000_000).fill(i)))!;
-        if (view[5] !== i) throw new Error("wrong");
-      }
+      // Held until the store is full, or the engine could collect them during the loop.
+      const views = Array.from({ length: 7 }, (_, i) => store.peek(store.put(new Uint8Array(1_000_000).fill(i)))!);
+      if (views.some((view, i) => view[5] !== i)) throw new Error("wrong");
       say(store.stats().leases);
+      views.length = 0;
       await hear();
     },
     store.name,
     directory,
   );
-  expect(Number(await child.line())).toBeGreaterThan(3);
+  expect(Number(await child.line())).toBe(7);
   // All of it is garbage in the other process, which collects it only on request.
   const refs = Array.from({ length: 6 }, (_, i) => store.put(new Uint8Array(1_000_000).fill(i)));
   expect(refs.map(ref => store.peek(ref)![999_999])).toEqual([0, 1, 2, 3, 4, 5]);
@@ -347,7 +347,7 @@ test("trim returns free pages at the end of the heap to the system", () => {
   const ref = store.put(new Uint8Array(40_000_000));
   const before = store.stats().committed;
   store.free(ref);
-  expect(store.trim()).toBeGreaterThan(30);
+  expect(store.trim()).toBeGreaterThan(30_000_000);
   expect(store.stats().committed).toBeLessThan(before - 30_000_000);
   store.check();
   expect(store.peek(store.put(new Uint8Array(40_000_000).fill(1)))![39_999_999]).toBe(1);

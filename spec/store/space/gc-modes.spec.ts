@@ -87,6 +87,8 @@ test("the option overrides PLASMID_GC, also in a cache, and an invalid one throw
   process.env.PLASMID_GC = "never";
   try {
     expect([freshStore(), freshStore({ gc: "auto" })].map(store => store.internals.gc.mode)).toEqual(["never", "auto"]);
+    process.env.PLASMID_GC = "nevre";
+    expect(() => freshStore()).toThrow('PLASMID_GC is "nevre"');
   } finally {
     process.env.PLASMID_GC = before;
   }

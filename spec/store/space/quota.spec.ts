@@ -7,6 +7,7 @@ import { scaled } from "../../support/long.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore, repetitions, sameStore } from "../fresh.ts";
 import { startProcess } from "../process.ts";
 import { removeFoldersAfterEach, spillFolder } from "../spill-folder.ts";
+import { putEvictable } from "./evictable.ts";
 
 cleanUpAfterEach();
 removeFoldersAfterEach();
@@ -18,7 +19,7 @@ test("a process over its quota evicts only its own objects, the least recently u
   const child = startProcess(
     async ({ plasmid, say, hear }, name, directory) => {
       const store = plasmid.Store.open(name, { capacity: "8MiB", directory });
-      for (let i = 0; i < 20; i++) store.put(new Uint8Array(100_000), { name: `theirs/${i}` });
+      for (let i = 0; i < 20; i++) store.put(new Uint8Array(100_000), { name: `theirs/${i}`, pin: false });
       Bun.gc(true);
       say(store.stats().quota);
       await hear();
@@ -29,12 +30,12 @@ test("a process over its quota evicts only its own objects, the least recently u
   expect(await child.json<number>()).toBe(0);
   const store = freshStore({ capacity: "8MiB", quota: "1MiB" }, name);
   // 102,400 bytes each: ten fit into the quota.
-  for (let i = 0; i < 10; i++) store.put(new Uint8Array(100_000), { name: `mine/${i}` });
+  for (let i = 0; i < 10; i++) store.put(new Uint8Array(100_000), { name: `mine/${i}`, pin: false });
   Bun.gc(true);
   expect(store.stats()).toMatchObject({ quota: 2 ** 20, charged: 1_024_000, evictedTotal: 0 });
   store.touch("mine/0");
   for (let i = 10; i < 13; i++) {
-    store.put(new Uint8Array(100_000), { name: `mine/${i}` });
+    store.put(new Uint8Array(100_000), { name: `mine/${i}`, pin: false });
     Bun.gc(true);
   }
   const mine = Array.from({ length: 13 }, (_, i) => i).filter(i => store.contains(`mine/${i}`));
@@ -176,7 +177,7 @@ test("in any trace, a process is charged for exactly its own objects, and evicts
       if (what === "put") {
         const unheld = own.some(({ token, pins }) => token === 0 && pins === 0);
         const before = own.length;
-        const token = core.plasmid_put_small(at, 60_000);
+        const token = putEvictable(segment, 60_000);
         if (before === fits && !unheld) expect(token).toBe(Code.STORE_FULL);
         else own.push({ ref: [...words.subarray(0, 5)] as never, token: segment.check(token), pins: 0 });
       } else if (object !== undefined) {

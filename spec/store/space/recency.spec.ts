@@ -3,9 +3,11 @@ import { ObjectNotFoundError, ObjectRef } from "../../../src/index.ts";
 import { Code } from "../../../src/native/code.ts";
 import { Segment } from "../../../src/native/segment.ts";
 import fc from "../../support/fast-check.ts";
+import { putFiller } from "../../support/filler.ts";
 import { scaled } from "../../support/long.ts";
 import { cleanUpAfterEach, directory, freshStore, repetitions, sameStore, withSegment } from "../fresh.ts";
 import { stopInLock } from "../lock-holder.ts";
+import { putEvictable } from "./evictable.ts";
 
 cleanUpAfterEach();
 
@@ -39,10 +41,10 @@ class Trace {
   }
 
   /** Puts an object, and removes the evicted ones, which must be the first. Returns false if held objects use all space. */
-  put(n: number): boolean {
+  put(n: number, isTransient = false): boolean {
     const { core, at, words } = this.#segment;
     const bytes = this.#sizeOf(n);
-    const token = core.plasmid_put_small(at, bytes);
+    const token = isTransient ? core.plasmid_put_small(at, bytes) : putEvictable(this.#segment, bytes);
     if (token !== Code.STORE_FULL) {
       this.#segment.check(token);
       this.known.push({ ref: [...words.subarray(0, 5)] as Ref, tokens: [token], pins: 0, bytes });
@@ -72,7 +74,7 @@ class Trace {
     const { core, at } = this.#segment;
     const { ref } = object;
     if (what === "peek") this.#segment.check(core.plasmid_peek(at, ...ref));
-    if (what === "refresh") this.#segment.check(core.plasmid_touch(at, ...ref));
+    if (what === "touch") this.#segment.check(core.plasmid_touch(at, ...ref));
     if (what === "lease") this.#segment.check(core.plasmid_lease(at, ...ref));
     if (what === "hold") object.tokens.push(this.#segment.check(core.plasmid_retain(at, ...ref)));
     if (what === "drop" && object.tokens.length > 0) core.plasmid_forget(at, object.tokens.pop()!);
@@ -91,7 +93,7 @@ class Trace {
   #move(what: string, object: Known): void {
     const was = this.unheld.indexOf(object);
     const held = object.tokens.length > 0 || object.pins > 0;
-    const used = what === "peek" || what === "refresh" || what === "lease";
+    const used = what === "peek" || what === "touch" || what === "lease";
     if (was >= 0 && (held || used)) this.unheld.splice(was, 1);
     if (!held && (was < 0 || used)) this.unheld.push(object);
   }
@@ -105,7 +107,7 @@ class Trace {
 
 const steps = fc.array(
   fc.tuple(
-    fc.constantFrom("put", "put", "put", "drop", "drop", "drop", "peek", "refresh", "lease", "hold", "pin", "unpin"),
+    fc.constantFrom("put", "put", "put", "drop", "drop", "drop", "peek", "touch", "lease", "hold", "pin", "unpin"),
     fc.nat(),
   ),
   { minLength: 40, maxLength: 160, size: "max" },
@@ -174,11 +176,13 @@ test("small puts evict the least recently used objects to preallocate space", ()
     const model = new Trace(segment, n => 1 + (n % 60));
     let random = 1;
     for (let i = 0; i < 12_000; i++) {
-      expect(model.put(i)).toBe(true);
-      model.step("drop", model.known.length - 1);
+      // Only transient objects use preallocated space. They stay held here, and displace the others.
+      const isTransient = i >= 8000;
+      expect(model.put(i, isTransient)).toBe(true);
+      if (!isTransient) model.step("drop", model.known.length - 1);
       random = (random * 48_271) % 2_147_483_647;
       // Some of the oldest objects are used again and again, and therefore stay.
-      if (i % 3 === 0) model.step(random % 2 === 0 ? "peek" : "refresh", random % 40);
+      if (i % 3 === 0) model.step(random % 2 === 0 ? "peek" : "touch", random % 40);
     }
     model.agree();
     expect(model.evicted).toBeGreaterThan(3000);
@@ -194,7 +198,7 @@ test("gets count as uses even while another process has the lock", async () => {
   const segment = Segment.open(directory, store.name, settings);
   const { core, at, words } = segment;
   const refs = Array.from({ length: 15 }, () => {
-    const token = core.plasmid_put_small(at, 60_000);
+    const token = putEvictable(segment, 60_000);
     const ref = [...words.subarray(0, 5)] as Ref;
     core.plasmid_forget(at, token);
     return ref;
@@ -207,7 +211,7 @@ test("gets count as uses even while another process has the lock", async () => {
   const order: number[] = [];
   let left = there();
   while (left.length > 0) {
-    core.plasmid_forget(at, core.plasmid_put_small(at, 60_000));
+    core.plasmid_forget(at, putEvictable(segment, 60_000));
     const now = there();
     order.push(...left.filter(i => !now.includes(i)));
     left = now;
@@ -217,26 +221,22 @@ test("gets count as uses even while another process has the lock", async () => {
   store.check();
 });
 
-// `refresh` is the old name of `touch`.
-test.each(["touch", "refresh"] as const)(
-  "%s marks an object used without holding it, and reports a missing one",
-  touch => {
-    const store = freshStore({ capacity: "1MiB" });
-    const other = sameStore(store);
-    const text = store.put(new Uint8Array(100_000), { name: "a" }).toString();
-    expect(() => store[touch]("nothing")).toThrow(ObjectNotFoundError);
-    expect(() => store[touch](5 as unknown as string)).toThrow();
-    const parsed = ObjectRef.parse(text);
-    store.close();
-    other[touch](parsed);
-    other[touch]("a");
-    expect(other.holders(parsed)).toEqual([]);
-    for (let i = 0; i < 30; i++) {
-      // The new object is dropped at once. Only "a" is used again each time.
-      withSegment(store.name, ({ core, at }) => core.plasmid_forget(at, core.plasmid_put_small(at, 60_000)));
-      other[touch]("a");
-    }
-    expect(other.contains("a")).toBe(true);
-    other.check();
-  },
-);
+test("touch marks an object used without holding it, and reports a missing one", () => {
+  const store = freshStore({ capacity: "1MiB" });
+  const other = sameStore(store);
+  const text = store.put(new Uint8Array(100_000), { name: "a", pin: false }).toString();
+  expect(() => store.touch("nothing")).toThrow(ObjectNotFoundError);
+  expect(() => store.touch(5 as unknown as string)).toThrow();
+  const parsed = ObjectRef.parse(text);
+  store.close();
+  other.touch(parsed);
+  other.touch("a");
+  expect(other.holders(parsed)).toEqual([]);
+  for (let i = 0; i < 30; i++) {
+    // The new object is dropped at once. Only "a" is used again each time.
+    putFiller(other, new Uint8Array(60_000));
+    other.touch("a");
+  }
+  expect(other.contains("a")).toBe(true);
+  other.check();
+});

@@ -70,7 +70,7 @@ test("an object larger than the store can be put and read in every way", async (
   expect(store.contains("put")).toBe(true);
   expect(store.find("put")!.toString()).toBe(refs[0]!.toString());
   const info = [...store.objects()].find(each => each.name === "put")!;
-  expect(info).toMatchObject({ state: "spilled", pins: 0 });
+  expect(info).toMatchObject({ state: "spilled", pins: 1 });
   expect(info.bytes).toBeGreaterThan(2 ** 20);
   expect(store.stats().used).toBeLessThan(10_000);
   store.check();

@@ -303,8 +303,6 @@ test("an open refuses spill options that differ from those of the store, but may
   expect(() => sameStore(store, { spill: { directories: root, limit: "1GiB" } })).toThrow(SpillOptionsError);
   expect(() => sameStore(store, { spill: [root, spillFolder()] })).toThrow(SpillOptionsError);
   sameStore(store, { spill: { directories: [root] } });
-  sameStore(store, { spill: { folders: [root] } }); // the old name
-  expect(() => sameStore(store, { spill: { directories: root, folders: root } })).toThrow(InvalidArgumentError);
   sameStore(store);
   const folders = ["relative", [], Array(9).fill(root), [1], [undefined], `/${"x".repeat(255)}`, "/a\0b", 5, {}];
   const numbers = [{ limit: 0 }, { limit: -1 }, { limit: null }, { fileBytes: 0 }].map(bad => ({

@@ -21,6 +21,7 @@ function count(writer: string) {
 async function updateQuickly({ plasmid, say }: Io, name: string, directory: string, writer: string) {
   const store = plasmid.Store.open(name, { directory });
   const change = (counts: Counts = {}) => ({ ...counts, [writer]: (counts[writer] ?? 0) + 1 });
+  say("ready");
   let updates = 0;
   for (; !store.contains("stop"); updates++) {
     if (writer === "async") await store.updateAsync("n", change);
@@ -40,6 +41,8 @@ test("no update is lost, fast updates do not starve slow ones, and killed update
   const survivors = [start("sync"), start("async")];
   for (let round = 0; round < scaled(1, 10); round++) {
     const victim = start(`victim ${round}`);
+    // In an emulator, starting takes most of the time that `until` allows.
+    for (const child of round === 0 ? [...survivors, victim] : [victim]) await child.line();
     await until(() => ["sync", "async", `victim ${round}`].every(writer => countOf(store, writer) > 100));
     store.update<Counts>("n", counts => {
       Bun.sleepSync(20);

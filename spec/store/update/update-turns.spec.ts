@@ -71,9 +71,10 @@ class Script implements Disposable {
   }
 
   /** Takes `ms`, and makes the current attempt fail. */
-  loseAfter(ms: number): void {
+  loseAfter(ms: number): number {
     this.block(ms);
     this.store.put(0, { name: "n", replace: true })[Symbol.dispose]();
+    return ms;
   }
 
   /** Runs the timers of one second, within which `work` must settle. */

@@ -1,4 +1,4 @@
-import { describe, expect, spyOn, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { Cache } from "../../../src/cache/index.ts";
 import { SharedMap } from "../../../src/collections/index.ts";
 import {
@@ -55,13 +55,11 @@ describe.each(FORMS)("%s", (_, update) => {
     expect(await update(freshStore(), "n", () => result)).toBe(result);
   });
 
-  test("stores the old value if the function changes it in place, and stores undefined", async () => {
+  test("stores the old value if the function changes it in place", async () => {
     const store = freshStore();
     put(store, [1]);
     await update<number[]>(store, "n", list => Object.assign(list!, { 1: 2 }));
     expect(store.peek("n")).toEqual([1, 2]);
-    await update(store, "n", () => undefined);
-    expect([store.contains("n"), store.peek("n")]).toEqual([true, undefined]);
   });
 
   test("changes nothing if the function throws or its result can't be encoded", async () => {
@@ -79,7 +77,7 @@ describe.each(FORMS)("%s", (_, update) => {
   test("refuses bad arguments before it calls the function", async () => {
     const store = freshStore();
     const never = () => expect.unreachable();
-    await expect(update(store, "n", never, { anywhere: true } as never)).rejects.toThrow(/`anywhere`.*one machine/);
+    await expect(update(store, "n", never, { anywhere: true } as never)).rejects.toThrow(/"anywhere".*one machine/);
     await expect(update(store, "n", never, "name" as never)).rejects.toThrow(InvalidArgumentError);
     await expect(update(store, "n", 1 as never)).rejects.toThrow(InvalidArgumentError);
     for (const name of ["", 7, store.put(1), String(store.put(1))])
@@ -177,7 +175,7 @@ describe.each(FORMS)("%s", (_, update) => {
     const PINS: [string, (store: Store) => unknown, number, boolean][] = [
       ["a pin by name", store => put(store, "", { pin: "name" }), 1, true],
       ["the pin of a put", store => put(store, "", { pin: true }), 1, false],
-      ["counted pins", store => [put(store, ""), store.pin("n"), store.pin("n")], 2, false],
+      ["counted pins", store => [put(store, "", { pin: false }), store.pin("n"), store.pin("n")], 2, false],
       ["its own pin by name", store => store.update("n", () => "", { pin: "name" }), 1, true],
       ["its own counted pin", store => store.update("n", () => "", { pin: true }), 1, false],
     ];
@@ -185,12 +183,14 @@ describe.each(FORMS)("%s", (_, update) => {
     test.each(PINS)("%s", async (_, pin, pins, byName) => {
       const store = freshStore();
       pin(store);
-      for (const pin of [undefined, true, "name", false] as const)
-        await update(store, "n", () => "x".repeat(length), { pin });
+      for (const pin of [undefined, true, "name"] as const) await update(store, "n", () => "x".repeat(length), { pin });
       expect([...store.objects()]).toMatchObject([{ name: "n", pins, pinned: { byName } }]);
-      for (let i = 0; i < pins; i++) store.unpin("n");
+      await update(store, "n", () => "x".repeat(length), { pin: false });
+      const counted = byName ? 0 : pins;
+      expect([...store.objects()]).toMatchObject([{ name: "n", pins: counted, pinned: { byName: false } }]);
+      for (let i = 0; i < counted; i++) store.unpin("n");
       await update(store, "n", () => "x".repeat(length));
-      expect([...store.objects()]).toMatchObject([{ name: "n", pins: 0 }]);
+      expect([...store.objects()]).toMatchObject([{ name: "n", pins: 1, pinned: { byName: true } }]);
       store.check();
     });
   });
@@ -234,7 +234,7 @@ test("update refuses a promise, and ignores its rejection", async () => {
 describe("in a full store", () => {
   test.each([600_000, 3000])("an update of %d characters does not evict the value that it is based on", length => {
     const store = freshStore({ capacity: "1MiB", fullTimeout: 0 });
-    using ref = store.put("a".repeat(length), { name: "n" });
+    using ref = store.put("a".repeat(length), { name: "n", pin: false });
     for (const bytes of [50_000, 1000])
       expect(() => {
         for (;;) store.put("x".repeat(bytes), { pin: true });
@@ -249,7 +249,7 @@ describe("in a full store", () => {
     const store = freshStore({ capacity: "2MiB", gc: "never" });
     const blocker = store.put("x".repeat(1.5 * MIB), { pin: true });
     const puts = Array.from({ length: count }, () => store.putAsync("y".repeat(0.6 * MIB)));
-    put(store, "a");
+    put(store, "a", { pin: false });
     const updating = store.updateAsync<string>("n", text => text!.repeat(0.7 * MIB));
     const { handles } = infoOf(store, "n");
     store.free(blocker);
@@ -341,26 +341,39 @@ describe("updateAsync", () => {
 
   test("rejects if the store is closed meanwhile", async () => {
     const store = freshStore();
-    await expect(store.updateAsync("n", async () => store.close())).rejects.toThrow(StoreClosedError);
+    await expect(store.updateAsync("n", async () => store.close() ?? 1)).rejects.toThrow(StoreClosedError);
   });
 });
 
-test.each(["update", "updateAsync", "cache.update"] as const)(
-  "%s warns once if a forgotten return loses a value",
-  async method => {
-    const store = freshStore();
-    using cache = Cache.open(freshName(), { directory, capacity: "2MiB", lifetime: "last-close" });
-    using warn = spyOn(process, "emitWarning").mockImplementation(() => {});
-    const update = (name: string, change: () => unknown) =>
-      method === "cache.update" ? cache.update(name, change) : store[method](name, change);
-    const forgetful = method === "updateAsync" ? async () => {} : () => {};
-    await update("unbound", forgetful);
-    for (const name of ["a", "b"]) {
-      for (const value of [1, null, SharedMap.from([[1, 2]])]) await update(name, () => value);
-      expect(await update(name, forgetful)).toBeUndefined();
-    }
-    expect(warn.mock.calls as unknown[]).toEqual([
-      [expect.stringMatching(/updates "a".*`return` missing/), "PlasmidWarning", "PLASMID_UPDATE_UNDEFINED"],
+test("a forgotten return is a type error, and throws without changing anything", async () => {
+  const store = freshStore();
+  using cache = Cache.open(freshName(), { directory, capacity: "2MiB", lifetime: "last-close" });
+  const forgetful = (old: unknown) => {
+    if (Array.isArray(old)) old.push("tea");
+  };
+  const forms: ((name: string) => unknown)[] = [
+    name => store.update(name, forgetful),
+    name => store.updateAsync(name, forgetful),
+    // @ts-expect-error: it returns nothing
+    name => store.updateAsync<string[]>(name, async old => forgetful(old)),
+    name => cache.update(name, forgetful),
+  ];
+  const values = { cart: ["milk"], nothing: null, map: SharedMap.from([[1, 2]]) };
+  for (const [name, value] of Object.entries(values)) {
+    store.update(name, () => value, { pin: "name" });
+    cache.update(name, () => value);
+  }
+  for (const update of forms)
+    for (const name of [...Object.keys(values), "unbound"])
+      await expect(Promise.try(update, name)).rejects.toMatchObject({
+        code: "ERR_PLASMID_INVALID",
+        message: expect.stringContaining(`returned undefined (object "${name}"`),
+      });
+  for (const read of [(name: string) => store.peek(name), (name: string) => cache.get(name)])
+    expect([read("cart"), read("nothing"), [...(read("map") as Iterable<unknown>)]]).toEqual([
+      ["milk"],
+      null,
+      [[1, 2]],
     ]);
-  },
-);
+  expect([store.contains("unbound"), cache.has("unbound")]).toEqual([false, false]);
+});

@@ -11,9 +11,10 @@ test("an awaited object stays until the get reads it, even if puts in the same t
   const store = freshStore({ capacity: "16MiB" });
   for (const bytes of [10, 100_000, 5_000_000]) {
     const later = [store.get<Uint8Array>("b"), store.get<Uint8Array>(["b"]), store.wait(["b"])] as const;
-    store.put(new Uint8Array(bytes).fill(7), { name: "b" });
+    store.put(new Uint8Array(bytes).fill(7), { name: "b", pin: false });
     Bun.gc(true);
-    for (let i = 0; i < 100; i++) store.put(new Uint8Array(400_000), { name: `other/${i % 50}`, replace: true });
+    for (let i = 0; i < 100; i++)
+      store.put(new Uint8Array(400_000), { name: `other/${i % 50}`, replace: true, pin: false });
     expect((await later[0])[bytes - 1]).toBe(7);
     expect((await later[1])[0]![0]).toBe(7);
     expect((await later[2]).ready).toEqual(["b"]);
@@ -25,18 +26,18 @@ test("an awaited object stays until the get reads it, even if puts in the same t
 test("a get returns the newest version if the object is replaced, and keeps waiting if it is freed", async () => {
   const store = freshStore({ capacity: "16MiB" });
   const later = store.get("b");
-  for (let i = 0; i < 5; i++) store.put(i, { name: "b", replace: true });
+  for (let i = 0; i < 5; i++) store.put(i, { name: "b", replace: true, pin: false });
   Bun.gc(true);
-  for (let i = 0; i < 100; i++) store.put(new Uint8Array(400_000));
+  for (let i = 0; i < 100; i++) store.put(new Uint8Array(400_000), { pin: false });
   expect(await later).toBe(4);
   store.free("b");
   const again = store.get("b");
-  store.put(1, { name: "b" });
+  store.put(1, { name: "b", pin: false });
   store.free("b");
   await Bun.sleep(20);
-  store.put(2, { name: "b" });
+  store.put(2, { name: "b", pin: false });
   Bun.gc(true);
-  for (let i = 0; i < 100; i++) store.put(new Uint8Array(400_000));
+  for (let i = 0; i < 100; i++) store.put(new Uint8Array(400_000), { pin: false });
   expect(await again).toBe(2);
 });
 
@@ -53,7 +54,7 @@ test("an object is not kept for long on behalf of a waiter that is stopped or de
     await child.line();
     if (signal === "SIGSTOP") pauseOutsideLock(child.pid, store);
     else child.signal(signal);
-    store.put(new Uint8Array(1_500_000), { name: "b" });
+    store.put(new Uint8Array(1_500_000), { name: "b", pin: false });
     Bun.gc(true);
     // This put needs the space of "b". At most half of the store is kept for waiters, and only for a limited time.
     expect(store.put(new Uint8Array(3_000_000))).toBeDefined();
@@ -78,9 +79,9 @@ test("no waiter in another process or thread misses an object that is evicted ri
   const next = () => Promise.all([...children.map(child => child.line()), ...workers.map(worker => worker.next())]);
   for (let i = 0; i < rounds; i++) {
     expect(await next()).toEqual(Array(4).fill("waits"));
-    store.put(i, { name: `item/${i}` });
+    store.put(i, { name: `item/${i}`, pin: false });
     Bun.gc(true);
-    for (let k = 0; k < 8; k++) store.put(new Uint8Array(1_000_000));
+    for (let k = 0; k < 8; k++) store.put(new Uint8Array(1_000_000), { pin: false });
     expect(await next()).toEqual(Array(4).fill(String(i)));
   }
   for (const worker of workers) await worker.end();
@@ -92,9 +93,9 @@ test("a get of a long list reads the last name as soon as it is bound, before th
   const names = Array.from({ length: 1100 }, (_, i) => `item/${i}`);
   const later = store.get<number>(names, { timeout: HANG_MS });
   using polls = spyOn(store.internals.waits, "poll");
-  store.put(1099, { name: names[1099]! })[Symbol.dispose]();
+  store.put(1099, { name: names[1099]!, pin: false })[Symbol.dispose]();
   await until(() => polls.mock.calls.length > 0);
-  for (let i = 0; i < 10; i++) store.put(new Uint8Array(1_000_000))[Symbol.dispose]();
+  for (let i = 0; i < 10; i++) store.put(new Uint8Array(1_000_000), { pin: false })[Symbol.dispose]();
   for (let i = 0; i < 1099; i++) store.put(i, { name: names[i]!, pin: true });
   expect(await later).toEqual(names.map((_, i) => i));
 });

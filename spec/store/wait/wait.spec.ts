@@ -15,8 +15,7 @@ import {
   TimedOutError,
 } from "../../../src/index.ts";
 import type { Segment } from "../../../src/native/segment.ts";
-import { WriteWarnings } from "../../../src/store/admin/write-warnings.ts";
-import { threadWaits } from "../../../src/store/wait/thread-waits.ts";
+import { watchWaitsOf } from "../../../src/store/wait/thread-waits.ts";
 import { WaitQueue } from "../../../src/store/wait/wait-queue.ts";
 import { WakeLoop } from "../../../src/store/wait/wake-loop.ts";
 import { holdTimers } from "../../support/held-timers.ts";
@@ -82,14 +81,13 @@ test("a wait whose last lookup fails is rejected with that error", async () => {
   const { segment, lock } = freshStore().internals;
   const waiting = new WaitQueue(segment, lock, false, () => new StoreClosedError("closed"));
   waiting.attach({ hold() {}, release() {}, rest() {} } as unknown as WakeLoop);
-  const before = threadWaits.count;
+  let count = 0;
   const late = () => {
     throw new LockTimeoutError("stopped");
   };
-  expect(await waiting.until(() => false, { timeoutMs: 1 }, late).catch(error => error)).toBeInstanceOf(
-    LockTimeoutError,
-  );
-  expect(threadWaits.count).toBe(before);
+  const wait = () => waiting.until(() => false, { timeout: 1 }, late).catch(error => error);
+  expect(await watchWaitsOf(wait, change => (count += change))).toBeInstanceOf(LockTimeoutError);
+  expect(count).toBe(0);
 });
 
 test("many waits get their values even if the values arrive in batches with pauses", async () => {
@@ -113,7 +111,7 @@ test("a wake loop without a working socket reports an error, and refuses waits",
   };
   const wakeful = { poll() {}, destroyed() {}, failed: (error: PlasmidError) => (failed = error) };
   const fake = segment as unknown as Segment;
-  const loop = new WakeLoop(fake, wakeful, new WriteWarnings(fake), {} as Governor);
+  const loop = new WakeLoop(fake, wakeful, {} as Governor);
   for (let i = 0; i < 100 && failed === undefined; i++) await Bun.sleep(1);
   expect(failed).toBeInstanceOf(SystemError);
   expect(() => loop.hold()).toThrow(SystemError);
@@ -204,14 +202,14 @@ test("an invalid signal is refused before anything is done", async () => {
   const store = freshStore();
   const ref = store.put(1);
   for (const signal of [5, "now", {}, new EventTarget()] as unknown as AbortSignal[]) {
-    const options = { signal, name: "a", timeout: 10 };
+    const options = { signal, timeout: 10 };
     for (const work of [
       () => store.get("b", options),
       () => store.get(ref, options),
       () => store.get(["b"], options),
       () => store.wait(["b"], options),
       () => store.wait([ref], options),
-      () => store.putAsync(1, options),
+      () => store.putAsync(1, { ...options, name: "a" }),
     ]) {
       expect(await work().catch(error => error)).toBeInstanceOf(InvalidArgumentError);
     }

@@ -14,7 +14,8 @@ test.each([4 * MIB - 1, 4 * MIB, 4 * MIB + 1, 5 * MIB + 63, 33 * MIB + 17])(
       for (let i = 0; i < source.length; i++) source[i] = i * 31 + (i >> 8);
       for (let turn = 0; turn < 2; turn++) {
         const ref = store.put(source.subarray(shift));
-        expect(Buffer.compare(store.peek(ref) as Uint8Array, source.subarray(shift))).toBe(0);
+        // The next put needs the space, and the engine may keep a dropped view in this function's frame.
+        expect(store.lease<Uint8Array>(ref).use(copy => Buffer.compare(copy, source.subarray(shift)))).toBe(0);
         store.free(ref);
       }
     }

@@ -1,5 +1,5 @@
-import { checkOptions, showValue } from "../../base/arguments.ts";
-import { CapacityError, InvalidArgumentError } from "../../base/errors.ts";
+import { checkChoice, checkOptions } from "../../base/arguments.ts";
+import { CapacityError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { parseSize, type Size } from "../../base/units/size.ts";
 import { isInProcess } from "../../native/backend.ts";
@@ -24,21 +24,15 @@ export function resizeStore(segment: Segment, capacity: Size): void {
 
 /** Options for `Store.trim`. */
 export interface TrimOptions {
-  /** The unit of the return value; no default. */
-  unit: "bytes";
+  /** The unit of the return value, which is always bytes. */
+  unit?: "bytes";
 }
 
 const OPTION_NAMES = new OptionNames<TrimOptions>("trim", { unit: 1 });
 
-/** Implements `Store.trim`. Returns bytes, or whole MiB without options. */
+/** Implements `Store.trim`. */
 export function trimHeap(segment: Segment, options: TrimOptions | undefined): number {
-  const { core, at } = segment;
   checkOptions(options, '{ unit: "bytes" }', OPTION_NAMES);
-  if (options?.unit === undefined) return segment.check(core.plasmid_trim(at));
-  if (options.unit === "bytes") return segment.check(Number(core.plasmid_trim_bytes(at)));
-  throw new InvalidArgumentError(
-    `the options of trim are ${showValue(options)}`,
-    { store: segment.name },
-    'use { unit: "bytes" }',
-  );
+  checkChoice(options?.unit ?? "bytes", "unit", ["bytes"], { store: segment.name });
+  return segment.check(Number(segment.core.plasmid_trim_bytes(segment.at)));
 }

@@ -9,12 +9,14 @@ import {
   statfsSync,
 } from "node:fs";
 import { dirname, isAbsolute, join, resolve } from "node:path";
-import { showValue, warnOnce } from "../../base/arguments.ts";
+import { showValue } from "../../base/arguments.ts";
 import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError, SystemError } from "../../base/errors.ts";
 import { memoryLimit } from "../../base/system/memory.ts";
 import { nearestExisting } from "../../base/system/nearest-existing.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
+import { checkVariables } from "../../base/variables.ts";
+import { warn, warnOnce } from "../../base/warnings.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { inProcessFiles } from "./in-process.ts";
 
@@ -34,9 +36,11 @@ export function defaultDirectory(): string {
  * Resolves the store directory. If other users can write to it (a container volume, or a directory like /tmp), returns
  * a per-user subdirectory.
  *
- * @throws InvalidArgumentError if it is not an absolute path.
+ * @throws InvalidArgumentError if it is not an absolute path, or if an environment variable is wrong.
  */
 export function directoryOf(options: { directory?: string } | undefined): string {
+  // Everything that uses a store gets here first, and a misspelt variable could select the wrong one.
+  checkVariables();
   const directory = options?.directory ?? defaultDirectory();
   const advice = isInProcess() ? "pass an absolute path" : "use an absolute path, preferably in /dev/shm";
   if (typeof directory !== "string" || !isAbsolute(directory) || directory.includes("\0"))
@@ -105,7 +109,7 @@ export function overflowDirectory(): string {
 export function warnIfOnDisk(directory: string): void {
   if (isInMemory(directory) !== false) return;
   const text = `the stores in ${directory} are on a disk, which is slower because pages are written back; use /dev/shm`;
-  warnOnce(directory, () => text);
+  warnOnce("PLASMID_ON_DISK", text);
 }
 
 /** Returns the smallest of 1 GiB, half the directory's file system, and half this process's memory limit. */
@@ -121,7 +125,8 @@ export function defaultCapacity(directory: string, memory = memoryLimit()): numb
 export function warnIfBeyondMemory(name: string, capacity: number, memory = memoryLimit()): void {
   if (capacity <= memory) return;
   warnOnce(
-    "memory",
+    "PLASMID_BEYOND_MEMORY",
+    "",
     () =>
       `the store "${name}" can grow to ${formatBytes(capacity)}, but this process is limited to ${formatBytes(memory)} of memory ` +
       "and will be killed or throttled if it uses more. Use a smaller capacity, or raise the limit",
@@ -130,10 +135,10 @@ export function warnIfBeyondMemory(name: string, capacity: number, memory = memo
 
 /** Warns that a store may be inconsistent, because its file was copied while in use. */
 export function warnCopiedInUse(name: string): void {
-  process.emitWarning(
+  warn(
+    "PLASMID_COPIED_IN_USE",
     `the store "${name}" was copied while a process had the store open or after one was killed. If other processes changed it at that ` +
       "time, its objects may be corrupt. Copy a store with `plasmid save`, or after all its processes have closed it",
-    "PlasmidWarning",
   );
 }
 

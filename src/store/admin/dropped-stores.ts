@@ -1,3 +1,4 @@
+import { attempt } from "../../base/attempt.ts";
 import { isInProcess } from "../../native/backend.ts";
 import type { Segment } from "../../native/segment.ts";
 import { coalesced } from "../../runtime/time/clock.ts";
@@ -44,12 +45,9 @@ function isNeeded(segment: Segment): boolean {
 
 /** Whether the store has named or pinned objects, which another process could look up. */
 function hasContent(segment: Segment): boolean {
-  try {
-    return namePagesOf(segment).some(page => page.length > 0) || holderRows(segment)[0]!.leased.count > 0;
-  } catch {
-    // The store was destroyed.
-    return false;
-  }
+  const scan = () => namePagesOf(segment).some(page => page.length > 0) || holderRows(segment)[0]!.leased.count > 0;
+  // It throws if the store was destroyed.
+  return attempt(scan) ?? false;
 }
 
 const schedulePoll = coalesced(() => {

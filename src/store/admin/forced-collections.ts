@@ -8,7 +8,7 @@ const MAX_ROWS = 1024;
 /** What `stats()` reports in one process about its forced garbage collections. */
 export type ForcedCollections = ProcessId & Pick<StoreStats, Extract<keyof StoreStats, `forced${string}`>>;
 
-/** Returns a row for each process that has the store open, except releases before 0.4, which lack these statistics. */
+/** Returns a row for each process that has the store open. */
 export function forcedCollectionsOf(segment: Segment): ForcedCollections[] {
   const words = new Uint32Array((MAX_ROWS * GcRow.size) / 4);
   const count = segment.check(segment.core.plasmid_forced_collections(segment.at, words, MAX_ROWS));

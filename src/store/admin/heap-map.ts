@@ -1,5 +1,6 @@
 import { HeapPart, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
+import { inSteps } from "./holders.ts";
 import { statsOf } from "./stats.ts";
 
 /** Heap occupancy, with the heap divided into equal cells in address order. */
@@ -18,11 +19,7 @@ const ALIGNMENT = 64;
 export function* heapMapOf(segment: Segment, cells: number): Generator<void, HeapMap> {
   const { capacity } = statsOf(segment);
   const words = new Uint32Array((cells * HeapPart.size) / 4);
-  const next = new Uint32Array([1]);
-  do {
-    segment.check(segment.core.plasmid_heap_map(segment.at, next[0]!, words, cells, next));
-    yield;
-  } while (next[0] !== 0);
+  yield* inSteps(segment, (from, next) => segment.core.plasmid_heap_map(segment.at, from, words, cells, next));
   const column = (field: number) => Array.from({ length: cells }, (_, i) => u64(words, i * HeapPart.size + field));
   return {
     partBytes: Math.ceil(capacity / ALIGNMENT / cells) * ALIGNMENT,

@@ -25,14 +25,33 @@ export interface HolderRowSummary extends ProcessId {
   draft: HoldSummary;
 }
 
+/** Repeats a step of the core, which writes its next position to `next`, and yields after each. */
+export function* inSteps(segment: Segment, step: (from: number, next: Uint32Array) => number): Generator<void, void> {
+  const next = Uint32Array.of(1);
+  do {
+    segment.check(step(next[0]!, next));
+    yield;
+  } while (next[0] !== 0);
+}
+
+/** Heap bytes by kind of hold. An object counts once per kind, however many processes hold it. */
+export type HeldBytes = Record<Holder["kind"] | "cache", number>;
+
+/** Sums the held bytes in small steps, so that other work can run in between. */
+export function* heldBytesOf(segment: Segment): Generator<void, HeldBytes> {
+  const words = new Uint32Array((2 * HolderRow.size) / 4);
+  yield* inSteps(segment, (from, next) => segment.core.plasmid_held_part(segment.at, from, words, next));
+  const bytesOf = ({ leased, handled, draft }: HolderRowSummary) => [leased.bytes, handled.bytes, draft.bytes] as const;
+  const [unowned, owned] = rowsOf(words, 2);
+  const [pin, containment, cache] = bytesOf(unowned!);
+  const [lease, handle, draft] = bytesOf(owned!);
+  return { lease, handle, draft, pin, containment, cache };
+}
+
 /** Like `holderRows`, but works in steps of under a millisecond and yields after each, so that other work can run. */
 export function* holderSteps(segment: Segment): Generator<void, HolderRowSummary[]> {
   const words = new Uint32Array((MAX_ROWS * HolderRow.size) / 4);
-  const next = new Uint32Array([1]);
-  do {
-    segment.check(segment.core.plasmid_holders_part(segment.at, next[0]!, words, next));
-    yield;
-  } while (next[0] !== 0);
+  yield* inSteps(segment, (from, next) => segment.core.plasmid_holders_part(segment.at, from, words, next));
   // After the first row, pid 0 marks an unused client slot.
   return rowsOf(words, MAX_ROWS).filter(({ pid }, i) => i === 0 || pid !== 0);
 }

@@ -1,4 +1,5 @@
 import { NoSpaceError, OutOfMemoryError, PlatformError, SystemError } from "../../base/errors.ts";
+import { warn } from "../../base/warnings.ts";
 import type { GcMode } from "../../gc/policy.ts";
 import { collectIfDue } from "../../gc/thread.ts";
 import type { OpenSettings } from "../../native/segment.ts";
@@ -71,12 +72,12 @@ let warned = false;
 export function warnInProcess(): void {
   if (warned || (process.env.PLASMID_BACKEND === "memory" && isMainThread())) return;
   warned = true;
-  process.emitWarning(
+  warn(
+    "PLASMID_NOT_SHARED",
     isMainThread()
       ? `there is no shared memory for stores on ${process.platform}: they live in this process, and other processes and Workers do not see them. ` +
           "Run the program on Linux, or in a Linux container, to share them"
       : "stores are local to one thread on this backend, so other threads cannot see those of this Worker. " +
           "Do the work in the main thread if `store.shared` is false",
-    "PlasmidWarning",
   );
 }

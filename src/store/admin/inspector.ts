@@ -4,14 +4,14 @@ import { Code, Waits } from "../../native/code.ts";
 import { processAt, u64, WaitRow } from "../../native/layout.ts";
 import { REF_WORDS } from "../../native/ref-id.ts";
 import type { Segment, SpillSettings } from "../../native/segment.ts";
-import type { LeasedMessage, ObjectCodec } from "../../object/object-codec.ts";
+import type { ObjectCodec } from "../../object/object-codec.ts";
+import type { LeasedMessage } from "../../object/object-decoder.ts";
 import { ObjectRef, unpackRefs } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
 import { prefixOfKind, StructureKind } from "../structure-name.ts";
 import { type ForcedCollections, forcedCollectionsOf } from "./forced-collections.ts";
 import { type HeapMap, heapMapOf } from "./heap-map.ts";
-import { type HeldBytes, heldBytesOf } from "./held-bytes.ts";
-import { type HolderRowSummary, holderSteps } from "./holders.ts";
+import { type HeldBytes, type HolderRowSummary, heldBytesOf, holderSteps } from "./holders.ts";
 import { type ObjectInfo, type ObjectRows, objectInfoOf, objectsOf, pagesOf, type Scan } from "./object-info.ts";
 import { type StoreStats, statsOf } from "./stats.ts";
 
@@ -95,11 +95,11 @@ export class Inspector {
   // Leases an object for the duration of `read`. Returns undefined if it is not in memory.
   #withMessage<T>(ref: ObjectRef, read: (message: LeasedMessage) => T): T | undefined {
     if (this.#segment.checkLock(this.#segment.byRef.leaseNonblocking(ref)) < 0) return undefined;
-    const message = this.#codec.leasedMessage();
+    const message = this.#codec.decoder.leasedMessage();
     try {
       return read(message);
     } finally {
-      this.#codec.release(message);
+      this.#codec.decoder.release(message);
     }
   }
 

@@ -22,7 +22,7 @@ export class Maintenance {
 
   /** Makes this process the store's server. Returns the current server instead, if there is one. */
   becomeServer(): ProcessId | undefined {
-    this.#codec.disallowUserCode();
+    this.#codec.decoder.disallowUserCode();
     const pid = this.#segment.check(this.#segment.core.plasmid_server(this.#segment.at, ServerChange.CLAIM));
     return pid === 0 ? undefined : processAt(this.#segment.counts, 0, Process);
   }

@@ -29,16 +29,12 @@ export interface ObjectInfo {
   extent: number;
   /** Creation time, to the second. */
   createdAt: Date;
-  /** @deprecated Use `createdAt`. */
-  made: Date;
   /** Number of pins. */
   pins: number;
   /** `permanent`: a pin lasts until `unpin` or `free`. `byName`: a pin lasts as long as the name. Other pins expire. */
   pinned: {
     permanent: boolean;
     byName: boolean;
-    /** @deprecated Use `permanent`. */
-    forGood: boolean;
   };
   /** Number of sealed objects that contain this one. */
   contained: number;
@@ -54,15 +50,8 @@ export interface ObjectInfo {
   creatorNamespace?: number;
   /** Whether this process has views on the object, has refs to it, and created it. */
   thisProcess: { hasViews: boolean; hasRefs: boolean; isCreator: boolean };
-  /** @deprecated Use `thisProcess`. */
-  mine: { leased: boolean; handled: boolean; made: boolean };
   /** The source line that created the object, if this Store recorded it with `callSites`. */
   site: string | undefined;
-}
-
-/** An object in the JSON of the server and the command line, which keeps the keys of earlier releases. */
-export function objectJsonOf({ createdAt: _, thisProcess: __, ...info }: ObjectInfo) {
-  return { ...info, pinned: { forGood: info.pinned.permanent, byName: info.pinned.byName } };
 }
 
 /** A buffer of `plasmid_object_row`s for the core to fill. */
@@ -88,7 +77,6 @@ export class ObjectRows {
     const ref = new ObjectRef(word(0), word(4), word(8), word(12), word(16), null, null).toString();
     const { name, structure } = this.names(row);
     const has = (flag: number) => (word(ObjectRow.mine) & flag) !== 0;
-    const createdAt = new Date(wide(ObjectRow.madeMs));
     const creatorNamespace = word(ObjectRow.creatorNamespace);
     return {
       ref,
@@ -97,8 +85,7 @@ export class ObjectRows {
       state: ObjectState[word(ObjectRow.state)] as ObjectInfo["state"],
       bytes: wide(ObjectRow.bytes),
       extent: wide(ObjectRow.extent),
-      createdAt,
-      made: createdAt,
+      createdAt: new Date(wide(ObjectRow.madeMs)),
       pins: word(ObjectRow.pins),
       contained: word(ObjectRow.contained),
       references: word(ObjectRow.references),
@@ -106,9 +93,8 @@ export class ObjectRows {
       handles: word(ObjectRow.handles),
       creator: word(ObjectRow.creator),
       ...(creatorNamespace !== 0 && { creatorNamespace }),
-      pinned: { permanent: has(Mine.PINNED), forGood: has(Mine.PINNED), byName: has(Mine.PINNED_BY_NAME) },
+      pinned: { permanent: has(Mine.PINNED), byName: has(Mine.PINNED_BY_NAME) },
       thisProcess: { hasViews: has(Mine.LEASED), hasRefs: has(Mine.HANDLED), isCreator: has(Mine.MADE) },
-      mine: { leased: has(Mine.LEASED), handled: has(Mine.HANDLED), made: has(Mine.MADE) },
       site: sites?.of(ref),
     };
   }

@@ -1,5 +1,4 @@
-import { warnNotAdopted, warnOnce } from "../../base/arguments.ts";
-import { InvalidArgumentError } from "../../base/errors.ts";
+import { warnOnce } from "../../base/warnings.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { type OpenSettings, Segment } from "../../native/segment.ts";
 import { symbols } from "../../native/symbols.ts";
@@ -45,26 +44,24 @@ export function openSegment(name: string, options: OpenOptions): Segment {
 }
 
 function openWith(
-  { capacity, mustExist }: OpenOptions,
+  { mustExist }: OpenOptions,
   directory: string,
   name: string,
   settings: OpenSettings,
   fallback?: number,
 ): Segment {
-  let segment: Segment | undefined;
-  if (settings.capacity > 0 || (capacity === undefined && mustExist)) segment = Segment.open(directory, name, settings);
-  else if (capacity !== undefined) segment = openExisting(directory, name, settings);
-  else segment = Segment.openIfExists(directory, name, settings); // spares computing the default capacity
+  // Trying the existing store first spares computing the default capacity.
+  let segment =
+    settings.capacity > 0 || mustExist
+      ? Segment.open(directory, name, settings)
+      : Segment.openIfExists(directory, name, settings);
   segment ??= Segment.open(directory, name, { ...settings, capacity: fallback ?? defaultCapacity(directory) });
-  if (segment.unmetOptions !== undefined) warnNotAdopted(`the store "${name}"`, segment.unmetOptions);
-  return segment;
-}
-
-// Handles `capacity: 0`, which opens the existing store. The first release allowed this, so it must keep working.
-function openExisting(directory: string, name: string, settings: OpenSettings): Segment {
-  const advice = "Use a positive size, or omit it to use the capacity of the existing store.";
-  const segment = Segment.openIfExists(directory, name, settings);
-  if (segment === undefined) throw new InvalidArgumentError("capacity is 0", {}, advice);
-  warnOnce("capacity", () => `capacity is 0. ${advice}`);
+  if (segment.unmetOptions !== undefined) {
+    const what = `the store "${name}" already exists, and cannot adopt all options: ${segment.unmetOptions}`;
+    warnOnce(
+      "PLASMID_NOT_ADOPTED",
+      `${what}. State the same options in every process that may be the first to open it.`,
+    );
+  }
   return segment;
 }

@@ -14,7 +14,7 @@ export interface CheckOptions {
   payloads?: boolean;
 }
 
-export const CHECK_OPTION_NAMES = new OptionNames<CheckOptions>("check", { payloads: 1 });
+export const CHECK_OPTION_NAMES = new OptionNames<CheckOptions>("check", { payloads: "boolean" });
 
 const ROWS = 64;
 const MAX_LISTED = 5;

@@ -8,6 +8,7 @@
  */
 
 import { closeSync, constants, fstatSync, openSync, readSync, writeSync } from "node:fs";
+import { attempt } from "../../base/attempt.ts";
 import type { ProcessId } from "../../base/system/process-id.ts";
 import { procDirectory } from "../../base/system/procfs.ts";
 import { isInProcess } from "../../native/backend.ts";
@@ -34,11 +35,8 @@ export function publishSite(store: string, ref: string, site: string): void {
   const record = Buffer.allocUnsafe(TEXT_AT + Buffer.byteLength(text));
   record[LENGTH_AT] = record.write(text, TEXT_AT);
   record.writeBigUInt64LE(checksumOf(ref, record.subarray(TEXT_AT)));
-  try {
-    writeSync(own, record, 0, record.length, offsetOf(store, ref));
-  } catch {
-    // Ignore the error: the put has succeeded, and the server just won't show this call site.
-  }
+  // Ignore the error: the put has succeeded, and the server just won't show this call site.
+  attempt(() => writeSync(own!, record, 0, record.length, offsetOf(store, ref)));
 }
 
 /** Reads an object's call site from another process, in short steps. Returns undefined if it can't be found. */

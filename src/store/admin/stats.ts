@@ -71,8 +71,6 @@ export interface StoreStats {
   spillFiles: number;
   /** Number of spill directories; 0 if spilling is off. */
   spillDirectories: number;
-  /** @deprecated Use `spillDirectories`. */
-  spillFolders: number;
   /** 1 if the store computes checksums of objects in memory (`checksum: true`); otherwise 0. */
   checksums: number;
 }
@@ -85,6 +83,5 @@ export function statsOf(segment: Segment): StoreStats {
     if (name === "size") continue;
     stats[name] = at < Stats.objects ? u64(words, at) : words[at >> 2]!;
   }
-  stats.spillDirectories = stats.spillFolders!;
   return stats as unknown as StoreStats;
 }

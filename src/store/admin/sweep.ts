@@ -5,7 +5,7 @@ export interface Swept {
   /** Names of the removed stores. */
   stores: string[];
   /** Number of orphaned spill directories removed. */
-  spillFolders: number;
+  spillDirectories: number;
 }
 
 /**
@@ -18,13 +18,13 @@ export interface Swept {
 export function sweepStores(options: { directory?: string; spill?: readonly string[] } = {}): Swept {
   const core = symbols();
   const directory = directoryOf(options);
-  const swept: Swept = { stores: [], spillFolders: 0 };
+  const swept: Swept = { stores: [], spillDirectories: 0 };
   for (const name of listStores(directory)) {
     const removed = core.plasmid_sweep(Buffer.from(`${directory}\0`), Buffer.from(`${name}\0`));
     if ((removed & 1) !== 0) swept.stores.push(name);
-    swept.spillFolders += removed >> 1;
+    swept.spillDirectories += removed >> 1;
   }
-  for (const path of options.spill ?? []) swept.spillFolders += core.plasmid_sweep_spill(Buffer.from(`${path}\0`));
+  for (const path of options.spill ?? []) swept.spillDirectories += core.plasmid_sweep_spill(Buffer.from(`${path}\0`));
   core.plasmid_sweep_spill(Buffer.from(`${overflowDirectory()}\0`));
   return swept;
 }

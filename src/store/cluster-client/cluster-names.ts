@@ -29,20 +29,21 @@ export class ClusterNames {
 
   /** @throws (rejects) NameTakenError, NodeUnavailableError, DirectoryUnavailableError */
   async publish(name: string, ref: ObjectRef, replace: boolean): Promise<void> {
-    await this.#server.request("PUT", pathOf(name), { body: { ref: ref.toString(), replace } });
+    // The object has the same name locally, and that decides how long it lives.
+    await this.#server.request("PUT", pathOf(name, { pin: "false" }), { body: { ref: ref.toString(), replace } });
   }
 
   /** Like `Store.get`, but resolves names across the cluster. */
   async get(target: Target | readonly Target[], options: WaitOptions): Promise<unknown> {
     if (Array.isArray(target)) return await Promise.all(target.map(one => this.get(one, options)));
-    const waiting = { ...options, anywhere: false };
+    const waiting = { timeout: options.timeout, signal: options.signal };
     if (typeof target !== "string" || isRefText(target)) return await this.#store.get(target as Target, waiting);
     const deadline = now() + timeoutOf(options);
     const signal = signalOf(options, this.#store.name);
     for (let last: ObjectRef | undefined; ; ) {
       const ref = await countAsWait(this.#find(target, deadline, signal));
       try {
-        return await this.#store.get(ref, { ...waiting, timeoutMs: timeUntil(deadline) });
+        return await this.#store.get(ref, { ...waiting, timeout: timeUntil(deadline) });
       } catch (error) {
         // Retry: the name may have been rebound since the lookup.
         if (!isGone(error) || last?.equals(ref)) throw error;
@@ -59,7 +60,7 @@ export class ClusterNames {
    */
   async poll(name: string, known: string | null | undefined, signal: AbortSignal): Promise<string | null> {
     const waitMs = known === undefined ? 0 : NAME_WAIT_ROUND_MS;
-    const query = known === undefined ? {} : { wait: "", timeoutMs: `${waitMs}`, ...(known && { unless: known }) };
+    const query = known === undefined ? {} : { wait: "", timeout: `${waitMs}`, ...(known && { unless: known }) };
     try {
       const options = { waitMs, signal, isBackground: true };
       return (await this.#server.request<{ ref: string }>("GET", pathOf(name, query), options)).ref;
@@ -81,7 +82,7 @@ export class ClusterNames {
     const signal = given === undefined ? closing : AbortSignal.any([given, closing]);
     for (;;) {
       const waitMs = Math.min(Math.ceil(timeUntil(deadline)), NAME_WAIT_ROUND_MS);
-      const path = pathOf(name, { wait: "", timeoutMs: `${waitMs}` });
+      const path = pathOf(name, { wait: "", timeout: `${waitMs}` });
       try {
         const { ref } = await this.#server.request<{ ref: string }>("GET", path, { waitMs, signal });
         return this.#store.parse(ref);

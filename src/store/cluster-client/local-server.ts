@@ -31,7 +31,7 @@ export interface NodeInfo {
   readonly state: "active" | "draining" | "restarting";
   /** Whether this is the local node. */
   readonly isSelf: boolean;
-  /** Its workers, if it has any. `used` is a few seconds old, and null if the node is too old to report it. */
+  /** Its workers, if it has any. `used` is a few seconds old, and null until the node has reported it. */
   readonly workers?: { readonly used: number | null; readonly total: number };
   /** The same for each of its resources. */
   readonly resources?: Readonly<Record<string, { readonly used: number | null; readonly total: number }>>;

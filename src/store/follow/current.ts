@@ -5,7 +5,8 @@ import { DecodeError } from "../../codec/wire/errors.ts";
 import { isGone } from "../../native/failure.ts";
 import type { RefCalls } from "../../native/ref-calls.ts";
 import type { Segment } from "../../native/segment.ts";
-import type { LeasedMessage, ObjectCodec } from "../../object/object-codec.ts";
+import type { ObjectCodec } from "../../object/object-codec.ts";
+import type { LeasedMessage } from "../../object/object-decoder.ts";
 import { NO_REF, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import type { SharedValue } from "../../object/shared-arrays.ts";
 import type { Refs } from "../refs.ts";
@@ -58,8 +59,9 @@ export interface Components {
 const NO_VALUE: SharedValue = { value: undefined, arrays: undefined };
 
 /**
- * The latest value of a name, for frequent readers such as request handlers. A version is decoded at its first read and shared by
- * all readers, so don't modify it. Older versions are released once no views of them remain, or after `retireAfter`. It
+ * The latest value of a name, for frequent readers such as request handlers. A version is decoded at its first read, and
+ * is deeply frozen because all readers share it. Its typed arrays and instances of classes are shared too, but not
+ * frozen. Older versions are released once no views of them remain, or after `retireAfter`. It
  * tracks the name until it is collected or the store closes, and does not keep the process alive.
  *
  * @example
@@ -210,7 +212,7 @@ export class Current<T = unknown> implements Listener {
   #keep(ref: ObjectRef, shared: SharedValue, unread?: LeasedMessage): void {
     const last = this.#kept;
     this.#shared.release?.();
-    if (this.#unread !== undefined) this.#components.codec.release(this.#unread);
+    if (this.#unread !== undefined) this.#components.codec.decoder.release(this.#unread);
     this.#kept = ref;
     this.#shared = shared;
     this.#unread = unread;

@@ -1,4 +1,4 @@
-import { checkChoice, checkOptionsStrict } from "../../base/arguments.ts";
+import { checkChoice } from "../../base/arguments.ts";
 import {
   AbortedError,
   LockTimeoutError,
@@ -7,7 +7,6 @@ import {
   StoreDestroyedError,
 } from "../../base/errors.ts";
 import { IDENTITY, newIdentity } from "../../base/identity.ts";
-import { OptionNames } from "../../base/option-names.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import { isGone } from "../../native/failure.ts";
 import type { ObjectRef } from "../../object/ref.ts";
@@ -30,14 +29,6 @@ interface FollowedStore {
   readonly name: string;
   contains(ref: ObjectRef): boolean;
 }
-
-const OPTION_NAMES = new OptionNames<FollowOptions>("follow", {
-  anywhere: 1,
-  retireAfter: 1,
-  unsafeReuse: 1,
-  signal: 1,
-  whenUnbound: 1,
-});
 
 const ENDS = [AbortedError, StoreClosedError, StoreDestroyedError];
 
@@ -82,7 +73,6 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
     reader: VersionReader,
     options: FollowOptions | undefined,
   ) {
-    checkOptionsStrict(options, '{ whenUnbound: "end" }', OPTION_NAMES);
     const { whenUnbound = "wait" } = options ?? {};
     checkChoice(whenUnbound, "whenUnbound", ["wait", "end"], { store: store.name });
     const signal = signalOf(options, store.name);

@@ -1,8 +1,9 @@
 import type { Retirement } from "../../base/arrays/retired.ts";
 import { parseDuration } from "../../base/units/duration.ts";
 import { DecodedViews } from "../../codec/tables/decoded-views.ts";
+import { recordForeignObjects } from "../../codec/types/custom.ts";
 import { NO_REF, type ObjectRef } from "../../object/ref.ts";
-import { SharedArrays } from "../../object/shared-arrays.ts";
+import { shareValue } from "../../object/shared-arrays.ts";
 import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
 import { MAX_TIMER_MS } from "../../runtime/time/clock.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
@@ -36,9 +37,9 @@ export class Following {
     this.#reader = {
       get: (ref, options) => store.get(ref, options),
       share(ref, message) {
-        const views = new DecodedViews();
+        const views = new DecodedViews(true);
         const read = () => (message ? resolver.decode(message).value : store.peek(ref));
-        return { value: codec.recording(views, read), arrays: SharedArrays.of(views) };
+        return shareValue(codec.decoder.recording(views, read), views);
       },
     };
   }
@@ -61,6 +62,7 @@ export class Following {
     );
     const known = currents.get(name)?.deref();
     if (known !== undefined) return known;
+    recordForeignObjects();
     const versions = this.#versionsOf(name, names, true);
     const reader = this.#readerOf(name, retirement);
     const current = new Current(this.#deps, versions, reader, () => {

@@ -1,4 +1,5 @@
 import { backoffDelay } from "../../base/async/backoff.ts";
+import { warn } from "../../base/warnings.ts";
 import { isGone } from "../../native/failure.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { startTimeout } from "../../runtime/time/clock.ts";
@@ -83,7 +84,7 @@ export class PublishedVersions implements Versions {
       } catch (error) {
         if (failures === FAILURES_BEFORE_WARNING && !signal.aborted) {
           const text = `The name ${JSON.stringify(this.#name)} is not being updated: ${(error as Error).message}`;
-          process.emitWarning(text, { code: "PLASMID_NOT_FOLLOWED" });
+          warn("PLASMID_NOT_FOLLOWED", text);
         }
         // If the version was replaced before it arrived, its successor is already published.
         const isReplaced = failures === 0 && isGone(error);

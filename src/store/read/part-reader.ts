@@ -8,7 +8,8 @@ import { isGone } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
 import { isLeased } from "../../native/views.ts";
 import { releaseLeases } from "../../object/lease-rows.ts";
-import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
+import type { ObjectCodec } from "../../object/object-codec.ts";
+import type { ValueWithBuffers } from "../../object/object-decoder.ts";
 import { addLocation, type Unassembled } from "../../object/parts.ts";
 import { idText, isRef, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
@@ -18,7 +19,7 @@ import { statsOf } from "../admin/stats.ts";
 import type { Refs } from "../refs.ts";
 import { PART_FETCH_TIMEOUT_MS } from "../timeouts.ts";
 import { Readiness } from "../wait/readiness.ts";
-import { type Absent, blocks, type Found, ReadMode, type Spilled, sharesViews } from "./read-mode.ts";
+import { type Absent, blocks, type Found, ReadMode, type Spilled, sharesParts } from "./read-mode.ts";
 import type { SpilledObjects } from "./spilled-objects.ts";
 
 /** Minimum cache size at which garbage-collected parts are swept out. Later sweeps run when the size has doubled. */
@@ -28,12 +29,6 @@ const MAX_COPIED_BYTES = 8 << 20;
 
 /** A value above this fraction of the capacity may never fit, because its own leased parts fragment the heap. */
 const MAX_RESTORED_SHARE = 0.5;
-
-interface CachedPart {
-  readonly value: Weak<object>;
-  /** See `CachedViews.privatized`. */
-  readonly privatized: number;
-}
 
 export interface Readers {
   readonly segment: Segment;
@@ -48,7 +43,8 @@ export interface Readers {
 
 /**
  * Reads all parts of an object before its value is decoded, so that the value never has to wait for one. Successive
- * versions of a value mostly have the same parts, which are decoded and leased only once.
+ * versions of a value mostly have the same parts, which are decoded and leased only once. That is safe because a part
+ * never exposes its memory: see `handOut`.
  */
 export class PartReader {
   readonly #segment: Segment;
@@ -58,7 +54,7 @@ export class PartReader {
   readonly #spilled: SpilledObjects;
   readonly #resolve: Readers["resolve"];
   /** By object id. */
-  readonly #cache = new Map<string, CachedPart>();
+  readonly #cache = new Map<string, Weak<object>>();
   #sweepAt = MIN_SWEPT_PARTS;
   /** For a private reader, the views of each part that was leased. */
   readonly #buffers: WeakMap<object, readonly ArrayBuffer[]> | undefined;
@@ -110,7 +106,7 @@ export class PartReader {
     // Leases retain the large parts, and the small ones have been copied.
     for (const ref of refs) ref[Symbol.dispose]();
     return {
-      value: this.#codec.decode(inband, leased.buffers, table),
+      value: this.#codec.decoder.decode(inband, leased.buffers, table),
       buffers: [...leases.flatMap(({ buffers }) => buffers), ...held.flatMap(part => this.#buffers?.get(part) ?? [])],
       references: leases.flatMap(({ references }) => references),
     };
@@ -142,20 +138,18 @@ export class PartReader {
   }
 
   #read(ref: ObjectRef, mode: ReadMode, copiedBelow: number): Found | Absent | Spilled {
-    if (!sharesViews(mode)) return this.#load(ref, mode);
+    if (!sharesParts(mode)) return this.#load(ref, mode);
     const id = idText(ref);
-    const privatized = this.#segment.privatized[0]!;
-    const cached = this.#cache.get(id);
-    let value = cached?.privatized === privatized ? cached.value.deref() : undefined;
+    let value = this.#cache.get(id)?.deref();
     if (value !== undefined && this.#buffers?.get(value)?.some(buffer => buffer.detached)) value = undefined;
     if (value !== undefined) return { value };
     const found = this.#load(ref, this.#isBelow(ref, copiedBelow) ? ReadMode.COPY : mode);
     if (found.value === undefined) return found;
     if (this.#cache.size >= this.#sweepAt) {
-      for (const [key, part] of this.#cache) if (part.value.deref() === undefined) this.#cache.delete(key);
+      for (const [key, part] of this.#cache) if (part.deref() === undefined) this.#cache.delete(key);
       this.#sweepAt = Math.max(MIN_SWEPT_PARTS, 2 * this.#cache.size);
     }
-    this.#cache.set(id, { value: weakRef(found.value as object), privatized });
+    this.#cache.set(id, weakRef(found.value as object));
     return found;
   }
 
@@ -166,7 +160,7 @@ export class PartReader {
 
   #load(ref: ObjectRef, mode: ReadMode): Found | Absent | Spilled {
     // The server can't wait, because it is the one that fetches.
-    const waits = blocks(mode) && mode !== ReadMode.LOCAL && !this.#codec.isServer;
+    const waits = blocks(mode) && mode !== ReadMode.LOCAL && !this.#codec.decoder.isServer;
     const found = waits ? this.#fetch(ref, mode) : this.#resolve(ref, mode);
     return "spilled" in found || "absent" in found ? found : this.#located(found, ref, mode);
   }

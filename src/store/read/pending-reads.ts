@@ -63,6 +63,8 @@ export class PendingReads {
   readonly #gc: Governor;
   /** Number of reads that have completed after waiting. */
   #completed = 0;
+  readonly #unfinished = new Set<PendingRead | PendingRead[]>();
+  #importCount = 0;
 
   constructor(segment: Segment, resolver: Resolver, readiness: Readiness, waits: WaitQueue, gc: Governor) {
     this.#segment = segment;
@@ -72,16 +74,24 @@ export class PendingReads {
     this.#gc = gc;
   }
 
+  /** Whether a get waits for the module of a class, or only for refs that match. */
+  isReading(matches: (ref: ObjectRef) => boolean): boolean {
+    const isMatch = ({ target, isDone }: PendingRead) => isDone || (isRef(target) && matches(target));
+    return this.#importCount > 0 || this.#unfinished.values().some(reads => [reads].flat().every(isMatch));
+  }
+
   /** Waits for a target that the fast path did not find in memory. `resolver` replaces that of the store. */
   async get(target: Target, options: WaitOptions | undefined, resolver?: TargetResolver): Promise<unknown> {
     const values: unknown[] = [];
     const read = this.#pendingRead(target, 0, resolver);
     const poll = () => this.#attempt(read, values);
+    this.#unfinished.add(read);
     try {
       await this.#waits.until(poll, options, () => this.#timedOut(read.target));
     } catch (error) {
       return this.retry(error, options, () => this.get(target, options, resolver));
     } finally {
+      this.#unfinished.delete(read);
       read.restore.end();
     }
     return values[0];
@@ -102,9 +112,11 @@ export class PendingReads {
   /** Repeats a read that has failed, if it needs a module that must be imported asynchronously. */
   retry<T>(error: unknown, options: WaitOptions | undefined, read: () => Promise<T>): Promise<T> {
     const what = "importing the module of a class";
-    return retryAfterImport(error, read, importing =>
-      within(importing, what, options ?? {}, now() + timeoutOf(options), this.#segment.name),
-    );
+    return retryAfterImport(error, read, importing => {
+      const imported = within(importing, what, options ?? {}, now() + timeoutOf(options), this.#segment.name);
+      this.#importCount++;
+      return imported.finally(() => this.#importCount--);
+    });
   }
 
   getSync(target: Target, options: WaitOptions | undefined): unknown {
@@ -216,11 +228,13 @@ export class PendingReads {
       }
       return pending.size === 0;
     };
+    this.#unfinished.add(reads);
     try {
       await this.#waits.until(poll, options, () =>
         this.#timedOut((pending.values().next().value ?? reads[next]!).target),
       );
     } finally {
+      this.#unfinished.delete(reads);
       for (const { restore } of pending) restore.end();
     }
   }

@@ -14,8 +14,6 @@ export const ReadMode = {
   LEASE: 4,
   /** Like BLOCKING, but copies the buffers, so that they hold no store memory. */
   COPY: 5,
-  /** Like BLOCKING, for an object that is read only once. Caching its views would delay their release. */
-  ONCE: 6,
 } as const;
 export type ReadMode = (typeof ReadMode)[keyof typeof ReadMode];
 
@@ -24,8 +22,8 @@ export function blocks(mode: ReadMode): boolean {
   return mode !== ReadMode.NON_BLOCKING && mode !== ReadMode.IN_MEMORY;
 }
 
-/** Whether a read may reuse an earlier read's buffers. A lease detaches its views, and a copy must have none. */
-export function sharesViews(mode: ReadMode): boolean {
+/** Whether a read may reuse an earlier read's parts. A lease releases their views, and a copy must have none. */
+export function sharesParts(mode: ReadMode): boolean {
   return mode !== ReadMode.LEASE && mode !== ReadMode.COPY;
 }
 

@@ -2,7 +2,6 @@
 
 import { Home, Remote } from "../../native/layout.ts";
 import { REF_WORDS, type RefId, writeRef } from "../../native/ref-id.ts";
-import { shareId } from "../../native/unshared-ids.ts";
 import { idText, type ObjectRef, type Origin, refAt } from "../../object/ref.ts";
 
 /** A ref that names its object's home. Its `slot` is the one on that `node`. */
@@ -46,7 +45,6 @@ function writeNode(words: Uint32Array, at: number, node: string): void {
 
 export function remoteRef(ref: RefId, { node, slot }: Origin): RemoteRef {
   const { a, b, c, d } = ref;
-  shareId(ref);
   return { slot, a, b, c, d, node };
 }
 

@@ -1,4 +1,4 @@
-import { showValue, warnOnce } from "../../base/arguments.ts";
+import { showValue } from "../../base/arguments.ts";
 import { isThenable } from "../../base/async/race.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
@@ -8,40 +8,36 @@ import type { WaitOptions } from "../wait/wait-options.ts";
 /**
  * Options for `store.update`.
  *
- * @example `store.update<number>("visits", (count = 0) => count + 1, { pin: "name" });`
+ * @example `store.update<number>("visits", (count = 0) => count + 1);`
  */
 export interface UpdateOptions extends Pick<PutOptions, "identity"> {
   /**
-   * Pins a name that has no pin yet, as for `put`. Without any pin, the value can be evicted as soon as it is stored.
-   * Default: false.
+   * As for `put`, except that the name keeps a counted pin that it has. With `false`, a full store may evict the value,
+   * and the next update then starts again from `undefined`. Default: `"name"`.
    */
   pin?: boolean | "name";
 }
 
+const NOT_ANYWHERE = {
+  anywhere: "An update is atomic on one machine: update the name there, and publish its value with putAsync.",
+};
+
 export const UPDATE_OPTION_NAMES = new OptionNames<UpdateOptions>(
   "update",
-  { pin: 1, identity: 1 },
-  syncHints("updateAsync"),
+  { pin: 1, identity: "boolean" },
+  { ...syncHints("updateAsync"), ...NOT_ANYWHERE },
 );
 export const UPDATE_ASYNC_OPTION_NAMES = UPDATE_OPTION_NAMES.extend<UpdateOptions & WaitOptions>(
   "updateAsync",
-  { timeout: "or Ms", signal: 1 },
-  NO_TTL,
+  { timeout: 1, signal: 1 },
+  { ...NO_TTL, ...NOT_ANYWHERE },
 );
 
 /** @throws InvalidArgumentError */
-export function checkUpdate(change: unknown, options: object | undefined, store: string): void {
+export function checkUpdate(change: unknown, store: string): void {
   if (typeof change !== "function") {
     const advice = "pass a function that returns the new value, given the old one";
     throw new InvalidArgumentError(`the function of the update is ${showValue(change)}`, { store }, advice);
-  }
-  if ((options as PutOptions | undefined)?.anywhere) {
-    const advice = "update the name on one node, and publish its value with put() and `anywhere`";
-    throw new InvalidArgumentError(
-      "`anywhere` is not supported: an update is atomic on one machine",
-      { store },
-      advice,
-    );
   }
 }
 
@@ -53,10 +49,10 @@ export function checkResult<T>(result: T, store: string, advice: string): T {
   throw new InvalidArgumentError("the function of a synchronous update returned a promise", { store }, advice);
 }
 
-/** Warns that `change` has turned a value into undefined. Once per function, because one may update many names. */
-export function warnNoResult(change: (old: never) => unknown, name: string, store: string): void {
-  const text = () =>
-    `The function that updates ${JSON.stringify(name)} in the store ${JSON.stringify(store)} returned undefined, which ` +
-    "replaces the value. Is a `return` missing? Return the old value to keep it. To remove it, use store.free() or cache.delete().";
-  warnOnce(`update ${store} ${change}`, text, "PLASMID_UPDATE_UNDEFINED");
+/** A forgotten `return` must not erase the value. @throws InvalidArgumentError if `result` is undefined. */
+export function checkDefined(result: unknown, name: string, store: string): void {
+  if (result !== undefined) return;
+  const advice = "Return the new value, or the old one to keep it. To remove it, use store.free() or cache.delete().";
+  const context = { store, object: JSON.stringify(name) };
+  throw new InvalidArgumentError("the function of the update returned undefined", context, advice);
 }

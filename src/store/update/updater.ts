@@ -1,7 +1,6 @@
-import { checkOptionsStrict } from "../../base/arguments.ts";
+import { checkOptions } from "../../base/arguments.ts";
 import { isThenable } from "../../base/async/race.ts";
 import { PlasmidError, TimedOutError } from "../../base/errors.ts";
-import { callChange, readForUpdate } from "../../codec/automatic/updating.ts";
 import { RECREATE, type Recreatable } from "../../codec/wire/parts.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { isConflict } from "../../native/failure.ts";
@@ -15,22 +14,21 @@ import type { PendingReads } from "../read/pending-reads.ts";
 import { ReadMode } from "../read/read-mode.ts";
 import type { Resolver, Version } from "../read/resolver.ts";
 import type { Refs } from "../refs.ts";
-import type { Target } from "../target.ts";
 import { PUT_ASYNC_TIMEOUT_MS, UPDATE_RETRY_MS } from "../timeouts.ts";
 import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-options.ts";
 import { CONDITION, type PutCondition, updateOf } from "../write/put-condition.ts";
 import type { Writer } from "../write/writer.ts";
 import { Turn, Turns } from "./turn.ts";
 import {
+  checkDefined,
   checkResult,
   checkUpdate,
   UPDATE_ASYNC_OPTION_NAMES,
   UPDATE_OPTION_NAMES,
   type UpdateOptions,
-  warnNoResult,
 } from "./update-options.ts";
 
-const OPTIONS = '{ pin: "name" }';
+const OPTIONS = "{ pin: false }";
 
 /** Thrown to abort a put when another update is ahead, and would repeat its merge or has already invalidated it. */
 const OVERTAKEN = Symbol("overtaken");
@@ -74,8 +72,8 @@ export class Updater {
   }
 
   update(name: string, change: Change, options: UpdateOptions | undefined): Updated {
-    checkUpdate(change, options, this.#store);
-    checkOptionsStrict(options, OPTIONS, UPDATE_OPTION_NAMES);
+    checkUpdate(change, this.#store);
+    checkOptions(options, OPTIONS, UPDATE_OPTION_NAMES);
     const putOptions = putOptionsOf(name, options);
     using turn = this.turnFor(name);
     for (; ; turn.lost(UPDATE_RETRY_MS)) {
@@ -88,8 +86,8 @@ export class Updater {
   // A separate method, so that an update that waits for its turn does not retain the version of its failed attempt.
   #attempt(change: Change, options: NamedPutOptions, turn: Turn): Updated | undefined {
     const old = this.#current(options.name, ReadMode.BLOCKING);
-    const value = checkResult(callChange(change, old.value), this.#store, "use updateAsync");
-    if (value === undefined && old.value !== undefined) warnNoResult(change, options.name, this.#store);
+    const value = checkResult(change(old.value as never), this.#store, "use updateAsync");
+    checkDefined(value, options.name, this.#store);
     return turn.mayPut() ? this.put(value, old, options, turn) : undefined;
   }
 
@@ -107,8 +105,8 @@ export class Updater {
   }
 
   async updateAsync(name: string, change: Change, given: (UpdateOptions & WaitOptions) | undefined): Promise<Updated> {
-    checkUpdate(change, given, this.#store);
-    checkOptionsStrict(given, OPTIONS, UPDATE_ASYNC_OPTION_NAMES);
+    checkUpdate(change, this.#store);
+    checkOptions(given, OPTIONS, UPDATE_ASYNC_OPTION_NAMES);
     const options = { ...putOptionsOf(name, given), signal: given?.signal };
     const deadline = now() + timeoutOf(given);
     const timeLeft = () => (deadline === Infinity ? PUT_ASYNC_TIMEOUT_MS : Math.max(0, deadline - now()));
@@ -118,20 +116,13 @@ export class Updater {
       const old = this.#current(name, ReadMode.NON_BLOCKING);
       const current = old.spilled ? await this.#restored(name, old, options, deadline) : old;
       if (current === undefined) return undefined;
-      const run = { isRunning: true };
-      let value: unknown;
-      try {
-        value = callChange(change, current.value, run);
-        if (isThenable(value))
-          value = await within(Promise.resolve(value), "the update", options, deadline, this.#store);
-      } finally {
-        run.isRunning = false;
-      }
-      if (value === undefined && current.value !== undefined) warnNoResult(change, name, this.#store);
+      let value = change(current.value as never);
+      if (isThenable(value)) value = await within(Promise.resolve(value), "the update", options, deadline, this.#store);
+      checkDefined(value, name, this.#store);
       if (!turn.mayPut(true)) return undefined;
       const ref = await this.#putAsync(value, this.#conditionOf(old, turn, true), {
         ...options,
-        timeoutMs: timeLeft(),
+        timeout: timeLeft(),
       });
       if (ref !== undefined) return { value: this.#stored(name, ref, value, current, ReadMode.IN_MEMORY), ref };
       return undefined;
@@ -157,15 +148,14 @@ export class Updater {
   }
 
   #current(name: string, mode: typeof ReadMode.BLOCKING | typeof ReadMode.NON_BLOCKING): Version {
-    return this.#lastVersion(name) ?? readForUpdate(() => this.#deps.resolver.resolveVersion(name, mode));
+    return this.#lastVersion(name) ?? this.#deps.resolver.resolveVersion(name, mode);
   }
 
   // Saves consecutive updates from reading back what the previous one has just written.
   #lastVersion(name: string): Version | undefined {
     const last = this.#last?.deref();
-    const { byRef, privatized } = this.#deps.segment;
-    // After a write through a view, the parts may differ from the store's.
-    const isCurrent = last !== undefined && last.name === name && privatized[0] === 0 && byRef.isBound(last.ref) === 1;
+    const { byRef } = this.#deps.segment;
+    const isCurrent = last !== undefined && last.name === name && byRef.isBound(last.ref) === 1;
     return isCurrent ? { ref: last.ref, value: last.recreate() } : undefined;
   }
 
@@ -208,8 +198,7 @@ export class Updater {
     const { pendingReads, resolver } = this.#deps;
     try {
       const timeoutMs = Math.max(0, deadline - now());
-      const resolve = (target: Target, mode: ReadMode) => readForUpdate(() => resolver.resolve(target, mode));
-      return { ref, value: await pendingReads.get(ref!, { signal: options.signal, timeoutMs }, { resolve }) };
+      return { ref, value: await pendingReads.get(ref!, { signal: options.signal, timeout: timeoutMs }) };
     } catch (error) {
       if (resolver.isSuperseded(error, name, ref!)) return undefined;
       throw error;

@@ -1,5 +1,6 @@
 import { race } from "../../base/async/race.ts";
 import { LockTimeoutError, StoreClosedError, StoreDestroyedError } from "../../base/errors.ts";
+import { warn } from "../../base/warnings.ts";
 import { Code } from "../../native/code.ts";
 import { withBriefLockWaits } from "../../native/lock-waits.ts";
 import type { Segment } from "../../native/segment.ts";
@@ -26,7 +27,7 @@ export type Synchronous<R> = R extends PromiseLike<unknown> ? never : R;
 const WARNS: LockListener = {
   failed(error) {
     if (!(error instanceof StoreClosedError || error instanceof StoreDestroyedError))
-      process.emitWarning(`Work that had waited for a store's lock failed: ${String(error)}`, "PlasmidWarning");
+      warn("PLASMID_BACKGROUND_FAILURE", `Work that had waited for a store's lock failed: ${String(error)}`);
   },
 };
 
@@ -62,7 +63,7 @@ export class LockGate<S = unknown> {
     return this.#listener !== WARNS;
   }
 
-  /** The store's `lockTimeoutMs`. */
+  /** The store's `lockTimeout`. */
   get timeoutMs(): number {
     return this.#segment.core.plasmid_lock_timeout(this.#segment.at);
   }

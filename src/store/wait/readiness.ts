@@ -1,5 +1,5 @@
 import { Code } from "../../native/code.ts";
-import { packRefsToRead } from "../../native/ref-id.ts";
+import { packRefs } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
@@ -30,8 +30,7 @@ export class Readiness {
     if (!areRefs(targets)) return Int32Array.from(targets, target => (this.watch(target) ? 0 : 1));
     const codes = new Int32Array(targets.length);
     const { core, at } = this.#segment;
-    if (targets.length > 0)
-      this.#segment.check(core.plasmid_watch_many(at, packRefsToRead(targets), targets.length, codes));
+    if (targets.length > 0) this.#segment.check(core.plasmid_watch_many(at, packRefs(targets), targets.length, codes));
     return codes;
   }
 
@@ -75,7 +74,7 @@ export class Readiness {
     if (refs.length === 0) return { states, readyCount: 0 };
     this.#refs.bindAll(refs);
     const { core, at } = this.#segment;
-    const readyCount = this.#segment.check(core.plasmid_states(at, packRefsToRead(refs), refs.length, states));
+    const readyCount = this.#segment.check(core.plasmid_states(at, packRefs(refs), refs.length, states));
     if (states.includes(Code.LOCK_TIMEOUT)) throw this.#segment.failure(Code.LOCK_TIMEOUT);
     return { states, readyCount };
   }

@@ -29,7 +29,7 @@ export interface SubscribeOptions {
 export const SUBSCRIBE_OPTION_NAMES = new OptionNames<SubscribeOptions>("subscribe", {
   signal: 1,
   kinds: 1,
-  existing: 1,
+  existing: "boolean",
   buffer: 1,
 });
 

@@ -3,20 +3,13 @@
 import type { AsyncLocalStorage } from "node:async_hooks";
 import { now } from "../../runtime/time/clock.ts";
 
-export const threadWaits: {
-  /** The number of calls that are waiting asynchronously for an object, space, a lock, a message or a cached value. */
-  count: number;
-  /** Called whenever such a wait begins or ends. */
-  onChange: (() => void) | undefined;
-} = { count: 0, onChange: undefined };
-
 /** Receives 1 when a wait begins, and -1 when it ends. */
 type WaitListener = (change: 1 | -1) => void;
 
 /** Created on first use, because only task workers need it, and loading its module takes milliseconds. */
 let waitListeners: AsyncLocalStorage<WaitListener> | undefined;
 
-/** Reports the waits of `work`, and of everything that it starts, apart from the other waits of this thread. */
+/** Reports the waits of `work`, and of everything that it starts, for an object, space, a lock, a message or a cached value. */
 export function watchWaitsOf<T>(work: () => T, onChange: WaitListener): T {
   waitListeners ??= new (process.getBuiltinModule("node:async_hooks").AsyncLocalStorage)();
   return waitListeners.run(onChange, work);
@@ -25,14 +18,8 @@ export function watchWaitsOf<T>(work: () => T, onChange: WaitListener): T {
 /** Counts a wait until the returned function is called. */
 export function beginWait(): () => void {
   const onChange = waitListeners?.getStore();
-  threadWaits.count++;
-  threadWaits.onChange?.();
   onChange?.(1);
-  return () => {
-    threadWaits.count--;
-    threadWaits.onChange?.();
-    onChange?.(-1);
-  };
+  return () => onChange?.(-1);
 }
 
 /** Counts a caller that does not wait in a `WaitQueue` itself, but behind another caller. */

@@ -1,16 +1,13 @@
-import { checkOptions, showValue, warnIgnoredOptions, warnOnce } from "../../base/arguments.ts";
+import { showValue } from "../../base/arguments.ts";
 import { race } from "../../base/async/race.ts";
 import { AbortedError, InvalidArgumentError, TimedOutError } from "../../base/errors.ts";
-import type { OptionNames } from "../../base/option-names.ts";
-import { type Duration, parseDuration, tryParseDuration } from "../../base/units/duration.ts";
+import { type Duration, parseDuration } from "../../base/units/duration.ts";
 import { now } from "../../runtime/time/clock.ts";
 
 /** Timeout and cancellation for a call that waits. */
 export interface WaitOptions {
   /** Timeout in milliseconds, or a string like `"5s"`; 0 means don't wait. Default: no limit. */
   timeout?: Duration;
-  /** @deprecated Use `timeout`. */
-  timeoutMs?: Duration;
   /** Aborting it rejects the call with AbortedError. Default: none. */
   signal?: AbortSignal;
 }
@@ -21,17 +18,9 @@ export interface GetOptions extends WaitOptions {
   anywhere?: boolean;
 }
 
-/**
- * The name under which the timeout was passed. As in `wholeMsOption`, `timeoutMs` wins. The library relies on that when
- * it passes on a caller's options with the time that is left.
- */
-export function timeoutNameOf(options: WaitOptions | undefined | null): "timeout" | "timeoutMs" {
-  return options?.timeoutMs === undefined ? "timeout" : "timeoutMs";
-}
-
 /** Returns the timeout in milliseconds. @throws InvalidArgumentError if it is not a duration. */
 export function timeoutOf(options: WaitOptions | undefined, fallback = Infinity): number {
-  return parseDuration(options?.timeoutMs ?? options?.timeout ?? fallback, timeoutNameOf(options));
+  return parseDuration(options?.timeout ?? fallback, "timeout");
 }
 
 /** The key of an internal option: a wait for space does not time out while earlier waits succeed. */
@@ -50,26 +39,10 @@ export interface SpaceOptions extends WaitOptions {
 export function withSpaceTimeout<T extends WaitOptions>(
   options: T | undefined,
   fallback: number,
-): Partial<T> & { timeoutMs: number } {
-  const isDefault = (options?.timeoutMs ?? options?.timeout) === undefined;
-  return { ...options!, timeoutMs: timeoutOf(options, fallback), [RENEWS]: isDefault };
-}
-
-/** Warns about an invalid `timeoutMs` up front; otherwise it would only surface when the call has to wait. */
-export function checkTimeout(options: WaitOptions | null): void {
-  const timeout = options?.timeoutMs ?? options?.timeout ?? 0;
-  if (tryParseDuration(timeout) !== undefined) return;
-  const advice = 'A get that has to wait will fail. Use a non-negative number of milliseconds, or a string like "5s".';
-  warnOnce("timeout", () => `${timeoutNameOf(options)} is ${showValue(timeout)}. ${advice}`);
-}
-
-/**
- * Like `checkOptions`, but warns if the options are a number. The exception is `targets.map(store.get, store)`, which
- * passes an index as the options; it is recognized by its third argument, `list`.
- */
-export function checkWaitOptions(options: unknown, list: unknown, names: OptionNames): void {
-  if (typeof options === "number" && list === undefined) warnIgnoredOptions(options, "{ timeout: 5000 }");
-  else checkOptions(options, "{ timeout: 5000 }", names);
+): Partial<T> & { timeout: number } {
+  const timeout = timeoutOf(options, fallback);
+  // The spread alone would lose the `signal` of an AbortController, which is inherited.
+  return { ...options!, signal: options?.signal, timeout, [RENEWS]: options?.timeout === undefined };
 }
 
 /** @throws InvalidArgumentError if `signal` is not an AbortSignal. */

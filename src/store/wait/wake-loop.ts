@@ -3,7 +3,6 @@ import type { Governor } from "../../gc/governor.ts";
 import { Event } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { checkForReload } from "../../runtime/modules/hot-reload.ts";
-import type { WriteWarnings } from "../admin/write-warnings.ts";
 import type { Pollable } from "./poller.ts";
 import { WakeSocket, type WakeTarget } from "./wake-socket.ts";
 
@@ -20,9 +19,8 @@ export interface WakeHandler {
 export class WakeLoop implements WakeTarget, Pollable {
   readonly segment: Segment;
   readonly #handler: WakeHandler;
-  readonly #warnings: WriteWarnings;
   readonly #gc: Governor;
-  readonly #onExit: (last: boolean) => void;
+  readonly #onExit: () => void;
   readonly #socket: WakeSocket;
   #holds = 0;
   #listeners = 0;
@@ -31,17 +29,10 @@ export class WakeLoop implements WakeTarget, Pollable {
   /** The number of wake-ups of this process at the last `poll`. */
   #wakeCount = 0;
 
-  /** `onExit` runs if the process exits with the store open. `last` is true if no application code runs after it. */
-  constructor(
-    segment: Segment,
-    handler: WakeHandler,
-    warnings: WriteWarnings,
-    gc: Governor,
-    onExit: (last: boolean) => void = () => undefined,
-  ) {
+  /** `onExit` runs if the process exits with the store open. No application code runs after it. */
+  constructor(segment: Segment, handler: WakeHandler, gc: Governor, onExit: () => void = () => undefined) {
     this.segment = segment;
     this.#handler = handler;
-    this.#warnings = warnings;
     this.#gc = gc;
     this.#onExit = onExit;
     this.#socket = WakeSocket.of(this);
@@ -94,9 +85,9 @@ export class WakeLoop implements WakeTarget, Pollable {
     return true;
   }
 
-  /** False for the in-process backend, and if an earlier release in this thread has created the socket. */
+  /** False for the in-process backend. */
   get isPollable(): boolean {
-    return this.segment.core.host === undefined && "wakeAll" in this.#socket;
+    return this.segment.core.host === undefined;
   }
 
   /** Handles the events since the last wake-up. */
@@ -105,7 +96,6 @@ export class WakeLoop implements WakeTarget, Pollable {
     const events = core.plasmid_events(at);
     if ((events & Event.COLLECT) !== 0) this.#gc.serveRequest();
     if ((events & Event.COLLECTABLE) !== 0) this.#gc.pollSoon();
-    if ((events & Event.STRAY) !== 0) this.#warnings.flushAll();
     if ((events & Event.DESTROYED) !== 0) this.#handler.destroyed();
     if ((events & Event.WAKE) !== 0) this.#poll();
   }
@@ -118,8 +108,8 @@ export class WakeLoop implements WakeTarget, Pollable {
     this.segment.core.plasmid_lookup_done(this.segment.at);
   }
 
-  exiting(last: boolean): void {
-    this.#onExit(last);
+  exiting(): void {
+    this.#onExit();
   }
 
   close(): void {

@@ -14,8 +14,8 @@ export interface WakeTarget {
   wake(): void;
   /** Called when the socket closes or fails. */
   gone(cause?: unknown): void;
-  /** Called at process exit. `last` is true if no application code runs after this. */
-  exiting(last: boolean): void;
+  /** Called at process exit, if no application code runs after this. */
+  exiting(): void;
 }
 
 /** A Store registered with a wake socket. `strong` is only set during a wait, so an idle Store can be collected. */
@@ -36,13 +36,12 @@ function wakeSockets(): Map<number, WakeSocket> {
   if (shared[KEY] === undefined) {
     const all = new Map<number, WakeSocket>();
     shared[KEY] = all;
-    // At exit, let each Store print its pending warnings. Stores are closed here only if this is the last exit handler,
-    // because a later handler may still use them.
     process.on("exit", function exiting() {
-      const last = process.listeners("exit").at(-1) === exiting;
-      for (const socket of [...all.values()]) socket.exiting(last);
+      // A later handler may still use the stores.
+      if (process.listeners("exit").at(-1) !== exiting) return;
+      for (const socket of [...all.values()]) socket.exiting();
       // Stores that were garbage collected are no longer in the list, but may still be open.
-      if (last) symbols().plasmid_close_remaining();
+      symbols().plasmid_close_remaining();
     });
   }
   return shared[KEY];
@@ -141,8 +140,8 @@ export class WakeSocket {
     this.#forget(at);
   }
 
-  exiting(last: boolean): void {
-    for (const { weak } of [...this.#listeners.values()]) weak.deref()?.exiting(last);
+  exiting(): void {
+    for (const { weak } of [...this.#listeners.values()]) weak.deref()?.exiting();
   }
 
   wakeAll(): void {

@@ -24,7 +24,7 @@ export class CachedObjects {
    * @throws as `Store.put`; NameTakenError if the condition fails.
    */
   put(value: unknown, name: string, ttlMs: number, condition?: PutCondition): void {
-    const ref = this.#writer.putIf(value, { name, replace: true }, condition);
+    const ref = this.#writer.putIf(value, { name, replace: true, pin: false }, condition);
     this.#segment.core.plasmid_forget(this.#segment.at, ref.token);
     this.expire(ref, ttlMs);
   }

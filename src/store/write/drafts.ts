@@ -12,9 +12,8 @@ import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
 import type { Pointer } from "../../runtime/core/ffi.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
+import type { SpaceReclaimer } from "../space/space-reclaimer.ts";
 import { PUT_ASYNC_TIMEOUT_MS } from "../timeouts.ts";
-import type { SpaceReclaimer } from "../wait/space-reclaimer.ts";
-import { UnreachableObjects } from "../wait/unreachable-objects.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import { Draft, type DraftHome, type View, type ViewFactory, type Views } from "./draft.ts";
 import { flagsOf, nameOf } from "./put-options.ts";
@@ -28,8 +27,6 @@ export interface MessageLayout {
   /** The lengths of the buffers. */
   buffers: readonly number[];
   references: readonly ObjectRef[];
-  /** Removes the object once nothing retains it. Default: false. */
-  isTransient?: boolean;
 }
 
 /** Allocates the drafts of one Store, and tracks those that are open. */
@@ -65,23 +62,18 @@ export class Drafts implements DraftHome {
     this.#gc.serveRequest();
     const bytes = this.#viewBytes(type, length);
     this.#reclaimer.reuse.collectAndWait(bytes);
-    const flags = draftFlags(bytes, zero, options);
+    const flags = draftFlags(zero, options);
     if (bytes === 0) return this.#allocateEmpty(type, flags, options);
     const item = this.#draftItem;
     item.set(type, bytes, options?.name === undefined ? 0 : this.refs.writeName(options.name), flags);
-    const events = this.#eventsBefore(bytes, options);
     const token = this.#begin(this.#core.plasmid_create(this.#at, item.at), item.at, bytes, options);
-    return this.#draftOfItem(token, type, bytes, events);
-  }
-
-  #eventsBefore(bytes: number, options: PutOptions | undefined): number {
-    return this.#reclaimer.reuse.unreachable.eventsBefore(options?.name === undefined ? bytes : 0);
+    return this.#draftOfItem(token, type, bytes, flags);
   }
 
   // Wraps the draft that `plasmid_create` just allocated, whose address is in `#draftItem`.
-  #draftOfItem<V extends View | Views>(token: number, type: ViewFactory<V>, bytes: number, events: number): Draft<V> {
+  #draftOfItem<V extends View | Views>(token: number, type: ViewFactory<V>, bytes: number, flags: number): Draft<V> {
     const item = this.#draftItem;
-    if (events >= 0) this.#reclaimer.reuse.unreachable.add(item.ref, bytes, events);
+    this.#reclaimer.reuse.created(flags, bytes);
     const buffer = this.segment.view(item.address, bytes, item.context);
     return this.#draft(new Draft(this, token, item.ref, type, buffer));
   }
@@ -96,15 +88,14 @@ export class Drafts implements DraftHome {
   ): Promise<Draft<V>> {
     const bytes = this.#viewBytes(type, length);
     if (bytes === 0 || this.#codec.busy) return this.allocate(type, length, zero, options);
-    const flags = draftFlags(bytes, zero, options);
+    const flags = draftFlags(zero, options);
     const item = this.#draftItem;
     let draft: Draft<V> | undefined;
     // All allocations share `item`, the argument of the native call, so each attempt must fill it in again.
     const attempt = () => {
       item.set(type, bytes, options.name === undefined ? 0 : this.refs.writeName(options.name), flags);
-      const events = this.#eventsBefore(bytes, options);
       const token = this.#core.plasmid_create(this.#at, item.at);
-      if (token >= 0) draft = this.#draftOfItem(token, type, bytes, events);
+      if (token >= 0) draft = this.#draftOfItem(token, type, bytes, flags);
       return token;
     };
     this.#reclaimer.reuse.collect(bytes);
@@ -166,7 +157,7 @@ export class Drafts implements DraftHome {
   }
 
   #allocateEmpty<V extends View | Views>(type: ViewFactory<V>, flags: number, options?: PutOptions): Draft<V> {
-    const items = new Items([this.#codec.encode(new type(0), flags, nameOf(options))]);
+    const items = new Items([this.#codec.encoder.encode(new type(0), flags, nameOf(options))]);
     const token = this.#begin(this.#core.plasmid_create(this.#at, items.words), items.words, 0, options);
     // A dropped draft is aborted when its buffer is collected. An empty view has no buffer, so attach a dummy one.
     this.segment.check(this.#core.plasmid_attach_buffer(this.#at, token));
@@ -212,13 +203,11 @@ function messageBytes({ buffers }: MessageLayout): number {
 }
 
 function messageItems(message: MessageLayout, options: PutOptions): Items {
-  const flags = flagsOf(options) | (message.isTransient ? ItemFlag.TRANSIENT : 0);
-  const items = new Items([{ ...message, buffers: [], flags, name: nameOf(options) }]);
+  const items = new Items([{ ...message, buffers: [], flags: flagsOf(options), name: nameOf(options) }]);
   items.reserve(message.buffers);
   return items;
 }
 
-function draftFlags(bytes: number, zero: boolean, options: PutOptions | undefined): number {
-  const unshared = options?.name === undefined ? UnreachableObjects.flagFor(bytes) : 0;
-  return flagsOf(options) | unshared | (zero ? ItemFlag.ZERO : 0);
+function draftFlags(zero: boolean, options: PutOptions | undefined): number {
+  return flagsOf(options) | (zero ? ItemFlag.ZERO : 0);
 }

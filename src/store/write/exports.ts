@@ -1,14 +1,14 @@
 import { showValue } from "../../base/arguments.ts";
-import { InvalidArgumentError } from "../../base/errors.ts";
+import { InvalidArgumentError, NotPinnedError } from "../../base/errors.ts";
 import { wholeMsOption } from "../../base/units/duration.ts";
-import { ExportFlag } from "../../native/code.ts";
+import { Code, ExportFlag } from "../../native/code.ts";
 import { isOutOfSpace } from "../../native/failure.ts";
 import { NO_PIN, type PinName } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import { type ExportOptions, isRefText, ObjectRef, parsedOriginOf, pinNameOf } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
+import type { SpaceReclaimer } from "../space/space-reclaimer.ts";
 import type { Target } from "../target.ts";
-import type { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 
 const MAX_TTL_MS = 2 ** 32 - 1;
 
@@ -31,21 +31,29 @@ export class Exports {
     if (owner !== undefined && owner !== "process") {
       throw new InvalidArgumentError(`owner is ${showValue(owner)}`, {}, 'use "process", or omit it');
     }
-    this.#pin(target, owner === undefined ? 0 : ExportFlag.OWNED, ttlMs);
+    const ref = this.#refs.bind(target);
+    // A pin needs a slot in the object table, so reclaim space if the table is full.
+    const attempt = () => this.#segment.byRef.export(ref, owner === undefined ? 0 : ExportFlag.OWNED, ttlMs);
+    const code = attempt();
+    this.#segment.check(isOutOfSpace(code) ? this.#reclaimer.reclaim(attempt, 0) : code, String(target));
     const { words } = this.#segment;
     return [words[0]!, words[1]!, words[2]!];
-  }
-
-  /** Pins an object for `ObjectRef.toJSON`. Repeated calls in one process share the pin. */
-  pinShared(target: ObjectRef): void {
-    this.#pin(target, ExportFlag.SHARED, 0);
   }
 
   /** Parses an exported ref and exchanges its pin for a handle. */
   adopt(text: string): ObjectRef {
     const ref = ObjectRef.parse(text);
     this.#checkPinIsHere(ref);
-    return this.#refs.adopt(this.#segment.check(this.#segment.byRef.adopt(ref, pinNameOf(text) ?? NO_PIN), text));
+    const pin = pinNameOf(text);
+    const code = this.#segment.byRef.adopt(ref, pin ?? NO_PIN);
+    if (code === Code.NOT_PINNED && pin === undefined) {
+      throw new NotPinnedError(
+        "the ref has no pin to adopt: it was never exported, or was already adopted",
+        { store: this.#segment.name, object: text },
+        "send the string of ref.export(), and adopt it once. String(ref) and JSON.stringify(ref) pin nothing",
+      );
+    }
+    return this.#refs.adopt(this.#segment.check(code, text));
   }
 
   /** How long the object's exports still pin it, in milliseconds. Ignores those that only end with their process. */
@@ -70,13 +78,5 @@ export class Exports {
       { store: this.#segment.name },
       "parse it without `adopt`; the pin lasts until its ttl expires or unpin() is called on that node",
     );
-  }
-
-  // Creates a pin. It needs a slot in the object table, so space is reclaimed if the table is full.
-  #pin(target: ObjectRef, flags: number, ttlMs: number): void {
-    const ref = this.#refs.bind(target);
-    const attempt = () => this.#segment.byRef.export(ref, flags, ttlMs);
-    const code = attempt();
-    this.#segment.check(isOutOfSpace(code) ? this.#reclaimer.reclaim(attempt, 0) : code, String(target));
   }
 }

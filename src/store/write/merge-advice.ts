@@ -1,8 +1,8 @@
 // What to tell the application when a store is too small for the versions of a collection.
 
 import { ADVICE } from "../../base/advice.ts";
-import { warnOnce } from "../../base/arguments.ts";
 import { StoreFullError } from "../../base/errors.ts";
+import { warnOnce } from "../../base/warnings.ts";
 import { Part } from "../../codec/wire/parts.ts";
 import type { Segment } from "../../native/segment.ts";
 import { type EncodedObject, payloadBytes } from "../../object/item.ts";
@@ -34,7 +34,7 @@ export function warnPostponed(segment: Segment, object: EncodedObject): void {
   const text = () =>
     `The store ${JSON.stringify(segment.name)} has no room to merge the changes to ${name}. They will pile up until ` +
     `updates throw StoreFullError. ${adviceFor(segment, versionBytes(object))}`;
-  warnOnce(`merge ${segment.directory}/${segment.name} ${segment.capacityMiB}`, text, "PLASMID_MERGE_POSTPONED");
+  warnOnce("PLASMID_MERGE_POSTPONED", `${segment.directory}/${segment.name} ${segment.capacityMiB}`, text);
 }
 
 /** Replaces the general advice of a StoreFullError. `bytes` is the `versionBytes` of what did not fit. */

@@ -222,8 +222,8 @@ export class ObjectWriter {
       using _ = withNormalLockWaits(() => holdPrevious(refs, options[CONDITION]?.()));
       using retained = new DisposableStack();
       if (!keepsBuffers) for (const ref of this.own(object)) retained.use(ref);
-      const timeoutMs = Math.max(0, deadline - now());
-      code = await reclaimer.reclaimAsync(attempt, payloadBytes(object), { ...options, timeoutMs });
+      const timeout = Math.max(0, deadline - now());
+      code = await reclaimer.reclaimAsync(attempt, payloadBytes(object), { ...options, timeout });
     }
     if (code < 0) throw putFailure(segment, code, options.name);
     return this.refOf(items);
@@ -232,7 +232,7 @@ export class ObjectWriter {
   // Repeats `attempt` once the stuck lock is free, without blocking the event loop. Returns its code.
   async #awaitLock(attempt: () => number, options: WaitOptions, deadline: number): Promise<number> {
     const { segment, lock } = this.#deps;
-    const limit = { ...options, timeoutMs: deadline - now(), stalledMs: lock.timeoutMs };
+    const limit = { signal: options.signal, timeoutMs: deadline - now(), stalledMs: lock.timeoutMs };
     const attemptInTurn = () => {
       if (lock.error !== undefined) throw lock.error;
       return segment.checkLock(withBriefLockWaits(attempt));

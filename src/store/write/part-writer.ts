@@ -2,15 +2,15 @@ import { TIME_SLICE_MS } from "../../base/async/steps.ts";
 import { TimeSlice } from "../../base/async/time-slice.ts";
 import { Encoder } from "../../codec/index.ts";
 import { enclose, envelopeOf } from "../../codec/wire/envelope.ts";
-import { Part, type PartTarget, type Steps, Substitute, type Wait } from "../../codec/wire/parts.ts";
+import { Gathered, Part, type PartTarget, type Steps, Substitute, type Wait } from "../../codec/wire/parts.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
 import { lacksRoom } from "../../native/failure.ts";
 import { Home } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import { privateCopy } from "../../object/encoded.ts";
-import { type EncodedObject, type EncodedValue, Items } from "../../object/item.ts";
-import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
+import { type EncodedObject, type EncodedValue, Items, payloadBytes } from "../../object/item.ts";
+import { BUFFER_THRESHOLD } from "../../object/object-encoder.ts";
 import { addLocation, lastingLocationOf, locationsOf, releaseParts, shareLocations } from "../../object/parts.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
@@ -58,7 +58,7 @@ export class PartWriter {
   /** Stores the parts and adds their refs to `object.parts`, which the caller must release even on failure. */
   write(object: EncodedObject, condition?: PutCondition): void {
     using _ = holdPrevious(this.#deps.refs, condition);
-    this.writeWith(object, request => this.#store(request), condition?.onLongWork);
+    this.writeWith(object, request => this.#store(request, true), condition);
   }
 
   /** Like `write`, but works in time slices and waits on the event loop. */
@@ -76,7 +76,7 @@ export class PartWriter {
       condition?.onLongWork?.();
     };
     const slice = new TimeSlice(TIME_SLICE_MS);
-    const steps = this.#steps(object);
+    const steps = this.#steps(object, condition);
     for (let step = steps.next(); !step.done; ) {
       const request = step.value as Request | undefined;
       if (request === undefined && slice.isOver()) await slice.yield();
@@ -144,12 +144,12 @@ export class PartWriter {
   writeWith(
     object: EncodedObject,
     store: (next: Request) => ObjectRef | undefined | null,
-    onStep?: () => void,
+    condition?: PutCondition,
   ): boolean {
-    const steps = this.#steps(object);
+    const steps = this.#steps(object, condition);
     for (let step = steps.next(); !step.done; ) {
       const request = step.value as Request | undefined;
-      const ref = request === undefined ? onStep?.() : store(request);
+      const ref = request === undefined ? condition?.onLongWork?.() : store(request);
       if (ref === null) return false;
       step = steps.next(ref);
     }
@@ -157,13 +157,23 @@ export class PartWriter {
   }
 
   // Brief and full waits use the same timeout here, because a synchronous put only waits briefly anyway.
-  #store({ part, wait }: Request): ObjectRef | undefined {
+  #store({ part, wait }: Request, blocks = false): ObjectRef | undefined {
+    if (part.flags & ItemFlag.GATHER) return this.#tryGather(part, blocks);
     try {
       return wait === "none" ? this.#objects.tryWrite(part) : this.#objects.refOf(this.#objects.write([part]));
     } catch (error) {
       if (wait === "full" || !lacksRoom(error)) throw error;
       return undefined;
     }
+  }
+
+  // After a failure, the caller stores a copy in the usual way, which reclaims space or reports the error.
+  #tryGather(part: EncodedObject, blocks: boolean): ObjectRef | undefined {
+    const { segment, reclaimer } = this.#deps;
+    if (blocks) reclaimer.reuse.collectAndWait(payloadBytes(part));
+    else reclaimer.reuse.collect(payloadBytes(part));
+    const items = new Items([part]);
+    return putItems(segment, items.words, 1) < 0 ? undefined : this.#objects.refOf(items);
   }
 
   // A brief wait is extended for as long as other processes are expected to release old versions.
@@ -183,14 +193,16 @@ export class PartWriter {
     }
   }
 
-  *#steps(object: EncodedObject): Steps<void> {
+  *#steps(object: EncodedObject, condition: PutCondition | undefined): Steps<void> {
     // The lists may be those of an `EncodedCopy`, which can be put again.
     const table: object[] = [...object.references];
     const original = { ...object, fallback: null };
     const parts = [...object.parts!];
     object.parts = parts;
     const refs = new Map<object, ObjectRef>();
-    const target = this.#targetFor(original, refs, parts, () => {
+    // An in-process store has no addresses to gather from.
+    const acceptsRanges = condition?.isUpdate === true && this.#deps.segment.core.host === undefined;
+    const target = this.#targetFor(original, refs, parts, acceptsRanges, () => {
       if (object.fallback !== null) object.fallback = original;
       return object.fallback !== null;
     });
@@ -212,6 +224,7 @@ export class PartWriter {
     object: EncodedObject,
     refs: Map<object, ObjectRef>,
     parts: ObjectRef[],
+    acceptsRanges: boolean,
     allowsOptional: () => boolean,
   ): PartTarget {
     const keep = (value: object, ref: ObjectRef | undefined) => {
@@ -222,6 +235,7 @@ export class PartWriter {
     const hold = (value: object) => refs.has(value) || keep(value, this.#find(value));
     const encode = (value: object) => this.#encode(value);
     return {
+      acceptsRanges,
       hold,
       allowsOptional,
       onPostponed: () => warnPostponed(this.#deps.segment, object),
@@ -264,8 +278,9 @@ export class PartWriter {
 
   #encode(value: object): EncodedObject {
     if (this.#deps.codec.busy) return this.#deps.codec.reentrant(() => this.#encode(value));
-    const object = this.#deps.codec.encode(value, ItemFlag.TRANSIENT);
+    const object = this.#deps.codec.encoder.encode(value, ItemFlag.TRANSIENT);
     object.inband = enclose(object.inband.subarray(envelopeOf(object.inband)?.start), [], true);
+    if (object.buffers.some(buffer => buffer instanceof Gathered)) object.flags |= ItemFlag.GATHER;
     return object;
   }
 }

@@ -1,6 +1,6 @@
 import { Code, ItemFlag } from "../../native/code.ts";
 import { isOutOfSpace } from "../../native/failure.ts";
-import { copyWords, REF_WORDS, type RefId, writeRef } from "../../native/ref-id.ts";
+import { REF_WORDS, type RefId, writeRef } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import { privateCopy } from "../../object/encoded.ts";
@@ -10,8 +10,8 @@ import { releaseParts } from "../../object/parts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
 import { RemoteRows } from "../remote/remote-refs.ts";
+import type { SpaceReclaimer } from "../space/space-reclaimer.ts";
 import type { LockGate } from "../wait/lock-gate.ts";
-import type { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import type { SpaceOptions } from "../wait/wait-options.ts";
 import type { WriteDeps } from "./deps.ts";
 import { type ObjectWriter, objectOf } from "./object-writer.ts";
@@ -93,7 +93,7 @@ export class PendingObjects {
   }
 
   #query(ref: RefId): number {
-    copyWords(QUERIED_REF, 0, ref);
+    writeRef(QUERIED_REF, 0, ref);
     return this.#core.plasmid_states(this.#at, QUERIED_REF, 1, QUERIED_STATE);
   }
 
@@ -162,7 +162,7 @@ export class PendingObjects {
   // Stores a small value right away. For any other, returns the encoded object.
   #beginFulfil(ref: ObjectRef, value: unknown): boolean | EncodedObject {
     if (this.#codec.busy) return this.#codec.reentrant(() => this.#beginFulfil(ref, value));
-    const encoded = this.#codec.encodeSmall(value);
+    const encoded = this.#codec.encoder.encodeSmall(value);
     if (typeof encoded === "number" && encoded <= SMALL_BYTES) {
       this.#reclaimer.reuse.requestedBytes += encoded;
       const code = this.#segment.byRef.fulfil(ref, encoded);

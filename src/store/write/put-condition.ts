@@ -40,7 +40,7 @@ export const CONDITION: unique symbol = Symbol("condition");
 
 export interface ConditionalPutOptions extends PutOptions {
   /** Called before each attempt, because the name may be rebound while the put waits. */
-  readonly [CONDITION]?: (() => PutCondition) | undefined;
+  readonly [CONDITION]?: (() => PutCondition | undefined) | undefined;
 }
 
 /** Attaches the condition, if any, to the next put or seal. */

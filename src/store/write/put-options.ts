@@ -1,4 +1,5 @@
-import { showValue, warnOnce } from "../../base/arguments.ts";
+import { showValue } from "../../base/arguments.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import { ItemFlag } from "../../native/code.ts";
 import { checkObjectName } from "../name.ts";
 import type { PutOptions } from "../options.ts";
@@ -14,22 +15,19 @@ export interface AsyncPut {
 
 const utf8 = new TextEncoder();
 
-/** Converts options to bits of `ItemFlag`. */
+/** Converts options to bits of `ItemFlag`. An object that is replaced becomes transient, whatever its flags. */
 export function flagsOf(options: PutOptions | undefined): number {
-  if (options === undefined) return 0;
-  return (options.replace ? ItemFlag.REPLACE : 0) | (options.pin ? pinFlagOf(options) : 0);
+  if (options === undefined) return ItemFlag.TRANSIENT;
+  return (options.replace ? ItemFlag.REPLACE : 0) | lifetimeOf(options);
 }
 
-function pinFlagOf({ pin, name }: PutOptions): number {
+function lifetimeOf({ pin, name }: PutOptions): number {
+  if (pin === undefined || pin === null) return name === undefined ? ItemFlag.TRANSIENT : ItemFlag.PIN_NAME;
+  if (pin === true) return ItemFlag.PIN | ItemFlag.TRANSIENT;
+  if (pin === false) return 0;
   if (pin === "name" && name !== undefined) return ItemFlag.PIN_NAME;
-  if (pin !== true) {
-    const advice = 'Use true, or "name" for a named object.';
-    warnOnce(
-      "pin",
-      () => `pin is ${showValue(pin)}, which is treated as true: the object stays until unpin(). ${advice}`,
-    );
-  }
-  return ItemFlag.PIN;
+  const what = pin === "name" ? 'pin is "name", but the object has no name' : `pin is ${showValue(pin)}`;
+  throw new InvalidArgumentError(what, {}, 'use true or false, or "name" for a named object');
 }
 
 export function nameOf(options: PutOptions | undefined): Uint8Array | undefined {

@@ -9,15 +9,15 @@ import type { BareRef } from "../../object/bare-ref.ts";
 import { EncodedCopy } from "../../object/encoded.ts";
 import { type EncodedObject, type EncodedValue, payloadBytes, SmallItem } from "../../object/item.ts";
 import { MessageMemory } from "../../object/message-memory.ts";
-import type { Keep, ObjectCodec } from "../../object/object-codec.ts";
+import type { ObjectCodec } from "../../object/object-codec.ts";
+import type { Keep } from "../../object/object-encoder.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
-import type { SpaceReclaimer } from "../wait/space-reclaimer.ts";
-import { UnreachableObjects } from "../wait/unreachable-objects.ts";
+import type { DroppedRefs } from "../space/dropped-refs.ts";
+import type { SpaceReclaimer } from "../space/space-reclaimer.ts";
 import { checkSignal, type SpaceOptions, timeoutOf, within } from "../wait/wait-options.ts";
-import { versionBytes } from "./merge-advice.ts";
 import { type MeasuredObject, type ObjectWriter, objectOf } from "./object-writer.ts";
 import type { PutCondition } from "./put-condition.ts";
 import { type AsyncPut, flagsOf, nameOf } from "./put-options.ts";
@@ -39,8 +39,6 @@ export type PutMode = "wait" | "block" | "copy";
 export interface PutWhenFitsOptions extends SpaceOptions {
   /** Allows a `BareRef` to be returned for a small object. */
   readonly isBare?: boolean;
-  /** See `EncodedObject`. */
-  readonly isForLocalPool?: boolean | undefined;
 }
 
 /**
@@ -63,6 +61,7 @@ export class Writer {
   readonly #at: Segment["at"];
   readonly #refs: Refs;
   readonly #reclaimer: SpaceReclaimer;
+  readonly #dropped: DroppedRefs;
   readonly #objects: ObjectWriter;
   readonly #memory = new MessageMemory();
 
@@ -73,6 +72,7 @@ export class Writer {
     this.#codec = codec;
     this.#refs = refs;
     this.#reclaimer = reclaimer;
+    this.#dropped = reclaimer.reuse.dropped;
     this.#objects = objects;
   }
 
@@ -87,28 +87,27 @@ export class Writer {
     if (codec.busy) return codec.reentrant(() => this.put(value, options));
     // Validate the name before encoding. It is written again later, because a getter in the value may use the store.
     if (options?.name !== undefined) this.#refs.writeName(options.name);
-    const encoded = codec.encodeSmall(value, undefined, options?.identity);
+    const encoded = codec.encoder.encodeSmall(value, undefined, options?.identity);
     const objects = this.#objects;
     if (typeof encoded !== "number") return this.#write([withOptions(encoded, options)], options?.name)[0]!;
+    let ref: ObjectRef;
     if (options === undefined) {
       const code = this.#core.plasmid_put_small(this.#at, encoded);
-      return this.#refs.adopt(code > 0 ? code : this.#retrySmall(code, encoded));
+      ref = this.#refs.adopt(code > 0 ? code : this.#retrySmall(code, encoded));
+    } else {
+      const item = objects.writeSmall(encoded, options);
+      ref = this.#refs.adopt(item.token, item.words, SmallItem.refAt);
+      if (options.name !== undefined || options.pin !== undefined) return ref;
     }
-    const item = objects.writeSmall(encoded, options);
-    return this.#refs.adopt(item.token, item.words, SmallItem.refAt);
+    this.#dropped.add(encoded);
+    return ref;
   }
 
   #write(objects: readonly EncodedObject[], name?: string): ObjectRef[] {
-    const { unreachable } = this.#reclaimer.reuse;
-    const sizes = objects.map(unnamedBytes);
-    const events = unreachable.eventsBefore(sizes.reduce((max, bytes) => Math.max(max, bytes)));
-    for (const [i, object] of objects.entries()) object.flags |= UnreachableObjects.flagFor(sizes[i]!);
     const items = this.#objects.write(objects, name);
-    return sizes.map((bytes, i) => {
-      const ref = this.#objects.refOf(items, i);
-      unreachable.add(ref, bytes, events);
-      return ref;
-    });
+    const refs = objects.map((_, i) => this.#objects.refOf(items, i));
+    for (const object of objects) this.#reclaimer.reuse.created(object.flags, payloadBytes(object));
+    return refs;
   }
 
   // Reclaims space and returns a token, or throws. Inside `put`, the closure would cost every call an allocation.
@@ -126,7 +125,7 @@ export class Writer {
     const codec = this.#codec;
     if (codec.busy) return codec.reentrant(() => this.putIf(value, options, condition));
     this.#refs.writeName(options.name);
-    const encoded = codec.encodeSmall(value, undefined, options.identity);
+    const encoded = codec.encoder.encodeSmall(value, undefined, options.identity);
     if (typeof encoded === "number") {
       const item = this.#objects.writeSmall(encoded, options, condition);
       return this.#refs.bare(item.token, item.words, SmallItem.refAt);
@@ -162,25 +161,17 @@ export class Writer {
     return this.#memory.use(() => this.#write(Array.from(values, encode)));
   }
 
-  /**
-   * Reads the value's Blobs, then stores it. A transient object is freed with its last ref instead of becoming
-   * evictable, and its buffers are copied before any wait. Otherwise they must not change until the promise settles.
-   */
-  async putAsync(value: unknown, options: AsyncPut["options"], lifetime?: "transient"): Promise<MeasuredObject> {
-    const isTransient = lifetime === "transient";
-    const put: AsyncPut = { options, deadline: now() + timeoutOf(options), keepsBuffers: !isTransient };
+  /** Reads the value's Blobs, then stores it. With `keepsBuffers`, its buffers must not change until the promise settles. */
+  async putAsync(value: unknown, options: AsyncPut["options"], keepsBuffers = true): Promise<MeasuredObject> {
+    const put: AsyncPut = { options, deadline: now() + timeoutOf(options), keepsBuffers };
     checkSignal(options, this.#segment.name);
     const encoding = this.#encodeWithBlobs(value, put);
     // Without Blobs, the encoding is in scratch memory that the next call reuses, so write it before any await.
     const object = encoding instanceof Promise ? await encoding : encoding;
-    if (isTransient) object.flags |= ItemFlag.TRANSIENT;
-    const { unreachable } = this.#reclaimer.reuse;
-    const bytes = isTransient ? 0 : unnamedBytes(object);
-    const events = unreachable.eventsBefore(bytes);
-    object.flags |= UnreachableObjects.flagFor(bytes);
     const stored = await this.#objects.writeAsync(object, put);
-    unreachable.add(stored.ref, bytes, events);
-    if (!isTransient && stored.bytes >= MIN_AWAITED_BYTES) await this.#reclaimer.reuse.wait(stored.bytes);
+    if (!keepsBuffers) return stored;
+    this.#reclaimer.reuse.created(object.flags, stored.bytes);
+    if (stored.bytes >= MIN_AWAITED_BYTES) await this.#reclaimer.reuse.wait(stored.bytes);
     return stored;
   }
 
@@ -194,29 +185,28 @@ export class Writer {
     const codec = this.#codec;
     if (codec.busy) return codec.reentrant(() => this.putWhenFits(value, options, modeFor));
     try {
-      const encoded = codec.encodeSmall(value);
+      const encoded = codec.encoder.encodeSmall(value);
       const mode = modeFor?.(typeof encoded === "number" ? encoded : payloadBytes(encoded)) ?? "wait";
       if (mode === "copy") return new EncodedCopy(objectOf(this.#segment, encoded, 0));
       if (typeof encoded === "number") {
         const token = this.#core.plasmid_put_small(this.#at, encoded);
         if (token > 0) return options.isBare ? this.#refs.bare(token) : this.#refs.adopt(token);
       }
-      const object = objectOf(this.#segment, encoded, 0);
-      if (options.isForLocalPool && object.references.length > 0) object.isForLocalPool = true;
+      const object = objectOf(this.#segment, encoded, ItemFlag.TRANSIENT);
       return this.#objects.writeWhenFits(object, options, mode === "block");
     } finally {
       if (value instanceof EncodedCopy) value[Symbol.dispose]();
     }
   }
 
-  /** Returns undefined if the value has parts, or the core refuses it for any reason. `flags` are bits of `ItemFlag`. */
-  tryPut({ inband, buffers, references, parts }: EncodedValue, flags = 0, isBare = false): ObjectRef | undefined {
+  /** Stores an unnamed object. Returns undefined if the value has parts, or the core refuses it for any reason. */
+  tryPut({ inband, buffers, references, parts }: EncodedValue, isBare = false): ObjectRef | undefined {
     if (parts !== undefined) return undefined;
-    return this.#objects.tryWrite({ inband, buffers, references, flags }, "any failure", isBare);
+    return this.#objects.tryWrite({ inband, buffers, references, flags: ItemFlag.TRANSIENT }, "any failure", isBare);
   }
 
   #encode(value: unknown, options?: PutOptions, blobs?: Blobs, keep?: Keep): EncodedObject {
-    return this.#codec.encode(value, flagsOf(options), nameOf(options), blobs, keep, options?.identity);
+    return this.#codec.encoder.encode(value, flagsOf(options), nameOf(options), blobs, keep, options?.identity);
   }
 
   // Returns a promise only if the value has Blobs. It is then encoded a second time, once they have been read.
@@ -235,10 +225,6 @@ export class Writer {
       within(reading, "reading its Blobs", options, deadline, this.#segment.name);
     return blobs.run(value, encode, { ...this.#codec.cloneOptions, keepsBuffers }, read);
   }
-}
-
-function unnamedBytes(object: EncodedObject): number {
-  return object.name === undefined ? versionBytes(object) || payloadBytes(object) : 0;
 }
 
 function withOptions(encoded: EncodedValue, options: PutOptions | undefined): EncodedObject {

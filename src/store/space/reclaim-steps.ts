@@ -9,6 +9,10 @@ import { holderRows, holdersOf } from "../admin/holders.ts";
 import { statsOf } from "../admin/stats.ts";
 import { defaultPrivateViews } from "../options.ts";
 import { SPACE_POLL_MS } from "../timeouts.ts";
+import { describeNames } from "./named-objects.ts";
+
+/** The share of a full store that pins must hold for its error to list the names. */
+const PINNED_SHARE = 1 / 4;
 
 interface Steps {
   readonly collects?: "shortage" | "waiter" | undefined;
@@ -64,7 +68,7 @@ export class ReclaimSteps {
     return code === Code.NO_SPACE || (code === Code.STORE_FULL && isDiskFull);
   }
 
-  // Drops a batch of the pins that exited processes left by serializing refs to JSON. Returns false if none would help.
+  // Drops a batch of the pins that `JSON.stringify(ref)` left in a store of 0.8 or earlier. Returns false if none would help.
   #endWeakPins(code: number): boolean {
     const end = (shortage: number) => this.#segment.core.plasmid_end_weak_pins(this.#segment.at, shortage) > 0;
     if (code === Code.TABLE_FULL) return end(Shortage.SLOTS);
@@ -113,9 +117,12 @@ export class ReclaimSteps {
     const { name } = this.#segment;
     const rows = holderRows(this.#segment);
     const { largest, quota, charged, capacity, used, maxObjects } = statsOf(this.#segment);
+    // The leases of the first row are the pinned objects.
+    const pinned = rows[0]!.leased;
     if (code === Code.TABLE_FULL) {
+      const names = pinned.count >= maxObjects * PINNED_SHARE ? describeNames(this.#segment, "count") : "";
       const what = `the store's object table is full: its limit is ${maxObjects} objects (maxObjects)`;
-      return new TableFullError(what, { store: name }, holdersOf(rows));
+      return new TableFullError(what, { store: name }, holdersOf(rows), names);
     }
     // The drafts of the first row are the evictable objects.
     const available = capacity - used + rows[0]!.draft.bytes;
@@ -125,9 +132,10 @@ export class ReclaimSteps {
       ? String(this.#segment.core.plasmid_detail())
       : `the store is full (capacity ${formatBytes(capacity)}${fragmentation(bytes, capacity, available, largest)})`;
     const spilled = failed === undefined ? "" : `, and nothing more can be spilled (${this.#spillReason})`;
+    const names = pinned.bytes >= (quota || capacity) * PINNED_SHARE ? describeNames(this.#segment, "bytes") : "";
     const what = `${reason}${spilled}${this.#privateLimit && `; ${this.#privateLimit} (option privateViews)`}`;
     const share = quota > 0 ? { quota, charged } : undefined;
-    return new StoreFullError(what, { store: name }, bytes, largest, holdersOf(rows), share);
+    return new StoreFullError(what, { store: name }, bytes, largest, holdersOf(rows), share, names);
   }
 }
 

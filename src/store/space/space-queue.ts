@@ -1,5 +1,5 @@
 import type { Segment } from "../../native/segment.ts";
-import type { Waker } from "./wait-queue.ts";
+import type { Waker } from "../wait/wait-queue.ts";
 
 /**
  * This thread's FIFO queue of callers waiting for space. The core orders waiters across threads and processes: it

@@ -1,5 +1,6 @@
 import { attempt } from "../../base/attempt.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
+import { warn } from "../../base/warnings.ts";
 import { Code, OverflowState } from "../../native/code.ts";
 import { isFull } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
@@ -141,13 +142,12 @@ export class Overflow {
     const { capacity = 0, used = 0 } = attempt(() => statsOf(this.#segment)) ?? {};
     // Each of the other calls may need as much, for its arguments and for its result.
     const needed = Math.max(capacity + bytes, used + 2 * bytes * promised);
-    process.emitWarning(
+    warn(
+      "PLASMID_OVERFLOW",
       `The store "${this.#segment.name}" (${formatBytes(capacity)}) has no space for ${formatBytes(bytes)} of a call's ` +
         `arguments or result, so calls overflow to files in ${directory}, which is slower. A capacity of at least ` +
         `${formatBytes(2 ** Math.ceil(Math.log2(needed)))} would avoid this. Or make fewer ` +
         "calls at a time, and drop their results sooner.",
-      "PlasmidWarning",
-      "PLASMID_OVERFLOW",
     );
   }
 }

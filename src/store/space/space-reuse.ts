@@ -1,11 +1,11 @@
 import { MIN_FRAME_BYTES } from "../../gc/frames.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { GROWTH } from "../../gc/policy.ts";
-import { HeldBy } from "../../native/code.ts";
+import { HeldBy, ItemFlag } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { now, startTimeout } from "../../runtime/time/clock.ts";
 import { MAX_BLOCKING_CALL_MS, MAX_REUSE_WAIT_MS } from "../timeouts.ts";
-import { UnreachableObjects } from "./unreachable-objects.ts";
+import { DroppedRefs } from "./dropped-refs.ts";
 
 const MIB = 2 ** 20;
 /** How long a write may wait for others, per MiB. That is about what writing to new pages would cost. */
@@ -17,7 +17,7 @@ const MAX_ROUNDS = 3;
 export class SpaceReuse {
   /** The total bytes passed to `collect`. */
   requestedBytes = 0;
-  readonly unreachable: UnreachableObjects;
+  readonly dropped: DroppedRefs;
   readonly #segment: Segment;
   readonly #gc: Governor;
   readonly #maxWaitMs: number;
@@ -33,7 +33,7 @@ export class SpaceReuse {
   constructor(segment: Segment, gc: Governor, fullTimeoutMs: number) {
     this.#segment = segment;
     this.#gc = gc;
-    this.unreachable = new UnreachableObjects(segment, gc);
+    this.dropped = new DroppedRefs(segment, gc);
     this.#maxWaitMs = Math.min(fullTimeoutMs, MAX_REUSE_WAIT_MS);
   }
 
@@ -48,10 +48,16 @@ export class SpaceReuse {
     if (this.#unreleased > 0 && bytes >= this.#unreleased / 16)
       this.#unreleased = Math.min(this.#unreleased, this.#gc.bytesHeld(HeldBy.RUNNING));
     this.#gc.poll();
-    this.unreachable.removeBefore(bytes);
     if (!this.#mayBenefit(bytes)) return false;
     this.#gc.check("write");
     return true;
+  }
+
+  /** Call with the `ItemFlag` bits and the size of a new object whose ref goes to the application, which may drop it. */
+  created(flags: number, bytes: number): void {
+    if ((flags & (ItemFlag.TRANSIENT | ItemFlag.PIN)) !== ItemFlag.TRANSIENT) return;
+    this.#gc.addCollectable(bytes);
+    this.dropped.add(bytes);
   }
 
   /** Like `collect`, but also blocks briefly until other processes have released enough. */

@@ -7,13 +7,13 @@ import type { Segment } from "../../native/segment.ts";
 import { coalesced, now } from "../../runtime/time/clock.ts";
 import { statsOf } from "../admin/stats.ts";
 import { FULL_TIMEOUT_MS, OVERFLOW_DELAY_MS, SPACE_POLL_MS } from "../timeouts.ts";
+import { OVERFLOWS, RENEWS, type SpaceOptions } from "../wait/wait-options.ts";
+import { type WaitQueue, Waker } from "../wait/wait-queue.ts";
 import { Overflow } from "./overflow.ts";
 import { ReclaimSteps } from "./reclaim-steps.ts";
 import { RefHolders } from "./ref-holders.ts";
 import { SpaceQueue } from "./space-queue.ts";
 import { SpaceReuse } from "./space-reuse.ts";
-import { OVERFLOWS, RENEWS, type SpaceOptions } from "./wait-options.ts";
-import { type WaitQueue, Waker } from "./wait-queue.ts";
 
 /** If the last garbage collection was less than this long ago, try spilling to disk before collecting again. */
 const RECENT_MS = 1000;
@@ -25,21 +25,8 @@ export interface SpaceSettings {
 }
 
 /**
- * Reclaims space for an object that does not fit, after the core has grown the heap and evicted what it can:
- *
- * 1. Collect this process's garbage, which releases leases and handles.
- * 2. Spill referenced objects that are not leased, then move objects held only by our views to private memory.
- * 3. Repeat both once the JIT compiler has released its references.
- * 4. Ask other processes, if any, to do the same, and wait for space in FIFO order.
- * 5. Release weak pins, which exited processes left behind by serializing refs to JSON.
- * 6. For a call's arguments or result, overflow to a file.
- * 7. Throw StoreFullError or TableFullError; NoSpaceError if the file system is full, SpillError on disk failure.
- *
- * The same steps apply to a process over its quota, and to an object larger than the store, which goes to disk and may
- * hit the spill limit. A collection takes milliseconds, so step 2 comes first after a recent one.
- *
- * `ReclaimSteps` does steps 1, 2, 5 and 7 for every write. This class does the waiting. A blocking write waits in the core.
- * An asynchronous one waits on the event loop, and skips step 3, which would block.
+ * Reclaims space for an object that does not fit, in the order that the README gives, and does the waiting. A blocking
+ * write waits in the core, and an asynchronous one on the event loop.
  */
 export class SpaceReclaimer {
   /** Reclaims space before the store is full. */
@@ -133,7 +120,7 @@ export class SpaceReclaimer {
   }
 
   /**
-   * Like `reclaim`, but waits asynchronously for up to `timeoutMs`. Only this thread's first waiter collects garbage.
+   * Like `reclaim`, but waits asynchronously until the timeout. Only this thread's first waiter collects garbage.
    * Later waiters just retry, and only if they need less than everyone ahead of them. With `OVERFLOWS`, a stalled wait ends
    * with `attempt(true)`, which creates the object on disk.
    */
