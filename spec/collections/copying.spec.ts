@@ -1,19 +1,16 @@
-// Entries are copied between collections, and converted to version 1, without their classes.
+// Entries are copied between collections without their classes.
 import { describe, expect, test } from "bun:test";
-import { encode, register, unregister } from "../../src/codec/index.ts";
+import { register, unregister } from "../../src/codec/index.ts";
 import { REFERENCE_MARK } from "../../src/codec/wire/constants.ts";
 import { DELETED, type Layout } from "../../src/collections/format.ts";
-import { SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
+import { SharedMap, SharedSet } from "../../src/collections/index.ts";
 import { byteLengthOf } from "../../src/collections/read/layout.ts";
-import { toVersion1 } from "../../src/collections/version-1.ts";
-import { Builder } from "../../src/collections/write/builder.ts";
-import { InvalidArgumentError } from "../../src/index.ts";
 import { graph } from "../codec/arbitraries.ts";
 import { expectSame } from "../codec/same.ts";
 import { anything } from "../codec/values.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
-import { copyOf, key, layoutOf, merge, product, products, ROWS, row } from "./support.ts";
+import { key, layoutOf, merge, product, products, ROWS, row } from "./support.ts";
 
 const runs = { numRuns: scaled(60, 1000) };
 const value = fc.oneof(
@@ -90,9 +87,7 @@ describe("copying", () => {
     const rows = (i: number) => new Float64Array(5000).fill(i);
     const kept = { rows: rows(2), whole: rows(3).buffer, refs: new Set([refs[299], rows(4)]), ref: refs[7] };
     const source = layoutFrom([...products(100), ["dropped", Object.freeze([refs, rows(1)])], ["kept", kept]]);
-    const builder = new Builder();
-    builder.copierFrom(source)(101);
-    const copy = builder.finishKeyed(false);
+    const copy = merge([source], item => item === 101);
     expect(open(copy).get("kept")).toEqual(kept);
     expect(copy).toMatchObject({ version: 1, refs: [refs[299], refs[7]] });
     expect([copy.strings, copy.shapes, copy.buffers![0].length]).toEqual([undefined, undefined, 3]);
@@ -109,40 +104,5 @@ describe("copying", () => {
     const deleted = layoutFrom([[1, null]]);
     deleted.entries[2][0]![2] = DELETED;
     expect(merge([deleted])).toMatchObject({ version: 2, entries: deleted.entries });
-  });
-});
-
-describe("conversion to version 1", () => {
-  test("preserves arbitrary entries", () => {
-    fc.assert(
-      fc.property(fc.array(fc.tuple(key, value), { maxLength: 4 }), fc.boolean(), (entries, sorted) => {
-        const map = SharedMap.from([...entries, ["new", Object.freeze([])]], { sorted });
-        const converted = toVersion1(layoutOf(map));
-        expect([converted.version, open(converted).sorted]).toEqual([1, sorted]);
-        expect([...open(converted).keys()]).toEqual([...map.keys()]);
-        for (const [one, part] of map) expectSame(open(converted).get(one), part);
-      }),
-      runs,
-    );
-  });
-
-  test("needs no classes", () => expectNoClassNeeded(toVersion1));
-
-  test("converts lists and nested collections, always to the same bytes", () => {
-    const rows = Object.values(ROWS).map(create => create(1));
-    const layout = layoutOf(SharedList.from([{ inner: SharedMap.from({ list: SharedList.from(rows) }) }]));
-    const list: SharedList<{ inner: SharedMap<string, SharedList> }> = Reflect.construct(SharedList, [
-      toVersion1(layout),
-    ]);
-    const { inner } = list.at(0)!;
-    expect([list, inner, inner.get("list")!].map(one => layoutOf(one).version)).toEqual([1, 1, 1]);
-    expectSame(inner.get("list")!.slice(), rows.map(copyOf));
-    expect(encode(toVersion1(layout))).toEqual(encode(toVersion1(layout)));
-  });
-
-  test("refuses array keys", () => {
-    const layout = layoutOf(SharedSet.from([["a", 1]]));
-    expect(() => toVersion1(layout)).toThrow(InvalidArgumentError);
-    expect(() => toVersion1(layoutOf(SharedList.from([SharedSet.from([[1]])])))).toThrow(/arrays as keys/);
   });
 });

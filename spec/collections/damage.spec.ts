@@ -4,7 +4,6 @@ import { decode, encode } from "../../src/codec/index.ts";
 import type { Layout } from "../../src/collections/format.ts";
 import { firstSlot, hashOf } from "../../src/collections/hash.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
-import { toVersion1 } from "../../src/collections/version-1.ts";
 import { Builder } from "../../src/collections/write/builder.ts";
 import { DecodeError } from "../../src/index.ts";
 import { scaled } from "../support/long.ts";
@@ -63,13 +62,12 @@ test(
 );
 
 test(
-  "copying or converting mutated entries gives a DecodeError or a collection",
+  "copying mutated entries gives a DecodeError or a collection",
   seeded(3, seed => {
     const random = randomFrom(seed);
     const ref = { [Symbol.for("plasmid.ref")]: true };
     const builder = new Builder();
-    // Version 1 has no array keys.
-    const entries = mixed.slice(20).filter(([key]) => !Array.isArray(key));
+    const entries = mixed.slice(20);
     for (const entry of [...entries, ["refs", new Set([ref, [new Date(1), ref]])]]) builder.addEntry(entry);
     const layout = builder.finishKeyed(false, () => 0x9e3779b1);
     const runs = scaled(300, 4000);
@@ -78,8 +76,7 @@ test(
       const copy = { ...structuredClone(layout), refs: layout.refs! };
       const parts = bytesIn(copy);
       mutate(parts[run % 3 === 0 ? random(parts.length) : 2]!, random);
-      const rewrite = () => (run % 4 === 0 ? toVersion1(copy) : merge([copy]));
-      if (fails(() => Array.from(Reflect.construct(SharedMap, [rewrite()])))) failures++;
+      if (fails(() => Array.from(Reflect.construct(SharedMap, [merge([copy])])))) failures++;
     }
     expect(failures).toBeGreaterThan(runs / 3);
   }),

@@ -65,7 +65,7 @@ test.each([
 ])("if its entries are out of address order, %s, and the next version shares it", (_, sorted, tables) => {
   const store = freshStore();
   const first = SharedMap.from([...products(COUNT), ["sku-9", product(0)]], { sorted }).without(["sku-1"]);
-  store.put(first);
+  using _first = store.put(first);
   expect(tableCount(first)).toBe(tables);
   const before = storedBytes(store);
   const second = store.put(first.without(["sku-2"]));

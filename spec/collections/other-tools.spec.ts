@@ -2,11 +2,12 @@
 import { jscDescribe } from "bun:jsc";
 import { describe, expect, test } from "bun:test";
 import { REDUCE } from "../../src/codec/classes/serializers.ts";
-import { decode, encode, inspectSerializability, register } from "../../src/codec/index.ts";
+import { decode, inspectSerializability, register } from "../../src/codec/index.ts";
 import { SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
 import { toJson } from "../../src/formats/to-json.ts";
 import { InvalidArgumentError } from "../../src/index.ts";
 import { Tensor } from "../../src/tensor/index.ts";
+import { encodeIn } from "../codec/in-format.ts";
 import { ALWAYS, comparisons, lodash, NEVER } from "../support/comparisons.ts";
 import fc from "../support/fast-check.ts";
 import { copyOf, key, products } from "./support.ts";
@@ -55,7 +56,7 @@ describe("deep comparisons", () => {
       [SharedList.from(entries)],
     ];
     for (const [first, ...others] of groups) {
-      for (const other of [...others, copyOf(first), decode(encode(first, { format: 1 }))]) {
+      for (const other of [...others, copyOf(first), decode(encodeIn(1, first))]) {
         expect(comparisons({ nested: [first] }, { nested: [other] })).toEqual(ALWAYS);
       }
     }
@@ -87,6 +88,8 @@ test("code that mistakes a list for an array gets an error", () => {
   const reads = [
     () => Reflect.get(list, 0),
     () => Reflect.get(list, list.length - 1),
+    () => Reflect.get(SharedList.from([1, 2, 3]), 1),
+    () => Array.prototype.map.call(list, String),
     () => lodash.map(list),
     () => lodash.toArray(list),
     () => Array.prototype.slice.call(list),

@@ -185,7 +185,7 @@ describe("ordered queries", () => {
 
   test("ignore the index and array arguments that array methods pass to a callback", () => {
     const set = SharedSet.from(["a", "b"], { sorted: true });
-    using _ = spyOn(process, "emitWarning").mockReturnValue();
-    expect([...set.withPrefix("a", 0 as never), ...set.range("b", undefined, [] as never)]).toEqual(["a", "b"]);
+    expect(["a", "b"].map(set.withPrefix as never, set).flatMap(found => [...(found as string[])])).toEqual(["a", "b"]);
+    expect(() => set.withPrefix("a", 10 as never)).toThrow("The options are 10.");
   });
 });

@@ -1,4 +1,5 @@
 // Versions of a collection share their bytes in a store. These tests also run with in-process stores.
+
 import { expect, test } from "bun:test";
 import { Cache } from "../../src/cache/index.ts";
 import { Channel } from "../../src/channel/index.ts";
@@ -10,6 +11,7 @@ import type { EncodedValue } from "../../src/object/item.ts";
 import { openMessages } from "../../src/store/store.ts";
 import { Pool } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, collected, directory, freshName, freshStore, sameStore } from "../store/fresh.ts";
+import { putFiller } from "../support/filler.ts";
 import { type Product, product, products, tableCount } from "./support.ts";
 import { pricesOf, withoutFirst } from "./tasks.ts";
 
@@ -90,7 +92,7 @@ test("a version that was read outlives its object", async () => {
   store.put(change(newCatalog(), 1), NAMED)[Symbol.dispose]();
   const catalog = await store.get<Catalog>("catalog");
   store.free("catalog");
-  for (let i = 0; i < 20; i++) store.put(new Uint8Array(500_000).fill(1))[Symbol.dispose]();
+  for (let i = 0; i < 20; i++) putFiller(store, new Uint8Array(500_000).fill(1));
   expectChanges(catalog, 1);
   expectChanges(store.peek(store.put(change(catalog, 2))), 2);
 });
@@ -164,7 +166,7 @@ test("putAsync waits for space for a part, and lets timers run during a large me
 test.each(["update", "updateAsync"] as const)("%s doesn't evict the old version to store a part", async method => {
   const catalog = newCatalog();
   const store = freshStore({ capacity: Math.ceil(1.6 * catalog.byteLength), fullTimeout: 0 });
-  store.put(catalog, { name: "catalog" })[Symbol.dispose]();
+  store.put(catalog, { name: "catalog", pin: false })[Symbol.dispose]();
   const next = (old: Catalog | undefined) => (old === undefined ? SharedMap.from(products(1)) : change(old, 1));
   const update = async () =>
     method === "update" ? store.update("catalog", next) : store.updateAsync("catalog", next, { timeout: 200 });
@@ -189,7 +191,7 @@ test("the ref of a deleted entry may be freed before the version is put", () => 
   const versions = [plain, shared.with([["gone", [ref]], ...products(100)])].map(map => map.without(["gone"]));
   // As long as the ref exists, siblings share the first copy of their base.
   const before = storedBytes(store);
-  for (const n of [1, 2, 3]) store.put(base.without([`sku-${n}`]));
+  for (const n of [1, 2, 3]) store.put(base.without([`sku-${n}`]), { pin: true });
   expect(storedBytes(store) - before).toBeLessThan(1.1 * base.byteLength);
   store.free(ref);
   expect(versions.map(version => store.peek(store.put(version))!.size)).toEqual([COUNT, COUNT - 1]);
@@ -226,7 +228,7 @@ test("a send and a task's result wait for space for their parts", async () => {
   const result = store.internals.pending.promise() as ObjectRef<Catalog>;
   const blocker = store.put(new Uint8Array(3_900_000));
   const sent = channel.send(change(newCatalog(), 1));
-  const fulfilled = store.internals.pending.fulfilAsync(result, change(newCatalog(), 1), { timeoutMs: 60_000 });
+  const fulfilled = store.internals.pending.fulfilAsync(result, change(newCatalog(), 1), { timeout: 60_000 });
   store.free(blocker);
   await Promise.all([sent, fulfilled, channel.end()]);
   const catalogs = [...(await Array.fromAsync(channel)), store.peek(result)];
@@ -234,16 +236,13 @@ test("a send and a task's result wait for space for their parts", async () => {
   for (const catalog of catalogs) expectChanges(catalog, 1);
 });
 
-test("another store, and one that writes format 2, get a plain collection", () => {
+test("another store gets a plain collection", () => {
   const [store, other] = [freshStore(), freshStore()];
-  const older = sameStore(store, { format: 2 });
   const shared = store.put(change(newCatalog(), 1));
   const catalog = change(store.peek(shared)!, 2);
-  for (const target of [other, older]) {
-    const ref = target.put(catalog);
-    expect([formatIn(target, ref) < 3, tableCount(target.peek(ref)!)]).toEqual([true, 1]);
-    expectChanges(target.peek(ref), 2);
-  }
+  const ref = other.put(catalog);
+  expect([formatIn(other, ref) < 3, tableCount(other.peek(ref)!)]).toEqual([true, 1]);
+  expectChanges(other.peek(ref), 2);
   expect([formatIn(store, shared), formatIn(store, store.put(newCatalog())) < 3, other.stats().objects]).toEqual([
     3,
     true,

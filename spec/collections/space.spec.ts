@@ -2,7 +2,7 @@
 import { describe, expect, spyOn, test } from "bun:test";
 import { SharedMap, SharedSet } from "../../src/collections/index.ts";
 import { ENTRIES } from "../../src/collections/read/entries.ts";
-import { Builder } from "../../src/collections/write/builder.ts";
+import { Merger } from "../../src/collections/write/merger.ts";
 import { type ObjectRef, type Store, StoreFullError } from "../../src/index.ts";
 import { cleanUpAfterEach, collected, freshStore, sameStore } from "../store/fresh.ts";
 import { scaled } from "../support/long.ts";
@@ -103,7 +103,7 @@ describe.each(["update", "updateAsync"] as const)("%s without room for a merge",
     // Three of these leave about 0.9 times the catalog's size free.
     const blockers = [0, 1, 2].map(() => store.put(new Uint8Array(Math.ceil(0.7 * bytes))));
     const other = sameStore(store);
-    using finish = spyOn(Builder.prototype, "finishInOrder");
+    using finish = spyOn(Merger.prototype, "finish");
     let n = 0;
     const change = async () => {
       await writers[method](n % 2 === 0 ? store : other, old => old.with(batch(n)));
@@ -112,7 +112,7 @@ describe.each(["update", "updateAsync"] as const)("%s without room for a merge",
     while (n < 35) await change();
     expectContents(store, model);
     expect(store.peek<Catalog>("catalog")!.byteLength).toBeGreaterThan(1.3 * bytes);
-    const fullMerges = (finish.mock.contexts as Builder[]).filter(builder => builder.entryBytes > 0.7 * bytes);
+    const fullMerges = (finish.mock.contexts as Merger[]).filter(merger => merger.entryBytes > 0.7 * bytes);
     expect(fullMerges.length).toBeWithin(1, 8);
     finish.mockRestore();
     for (const blocker of blockers) store.free(blocker);
@@ -127,13 +127,13 @@ test("concurrent updates share one merge", async () => {
   store.put(SharedMap.from(products(COUNT)), NAMED);
   const { byteLength } = store.update<Catalog>("catalog", old => old!.with(batch(0, 1400)));
   const stores = [store, sameStore(store)];
-  using finish = spyOn(Builder.prototype, "finishInOrder");
+  using finish = spyOn(Merger.prototype, "finish");
   const change = (n: number) => (old: Catalog | undefined) => old!.with([[`new-${n}`, product(n)], ...batch(n, 400)]);
   await Promise.all(Array.from({ length: 20 }, (_, n) => stores[n % 2]!.updateAsync("catalog", change(n))));
   const catalog = store.peek<Catalog>("catalog")!;
   expect(catalog.size).toBe(COUNT + 20);
   // 8,000 changes are due four merges. One may be repeated if this process stalls for longer than a turn.
-  expect((finish.mock.contexts as Builder[]).filter(({ count }) => count >= COUNT).length).toBeWithin(1, 7);
+  expect((finish.mock.contexts as Merger[]).filter(({ count }) => count >= COUNT).length).toBeWithin(1, 7);
   expect(catalog.byteLength).toBeLessThan(1.2 * byteLength);
 });
 
@@ -170,7 +170,8 @@ test("putting a base that cannot fit, even in slices, evicts nothing", () => {
   const store = freshStore({ capacity: 2 * catalog.byteLength, fullTimeout: 0 });
   const bytes = Math.ceil(store.stats().capacity / 16);
   store.put(new Uint8Array(10 * bytes), { pin: true });
-  for (let i = 0; i < 20; i++) store.put(new Uint8Array(bytes >> 2), { name: `evictable ${i}` })[Symbol.dispose]();
+  for (let i = 0; i < 20; i++)
+    store.put(new Uint8Array(bytes >> 2), { name: `evictable ${i}`, pin: false })[Symbol.dispose]();
   expect(() => store.put(catalog)).toThrow(StoreFullError);
   expect(store.stats().evictable).toBe(20);
 });

@@ -1,4 +1,5 @@
 // Collections together with the features of a store. These tests also run with in-process stores.
+
 import { expect, test } from "bun:test";
 import { Cache } from "../../src/cache/index.ts";
 import { Channel } from "../../src/channel/index.ts";
@@ -8,6 +9,7 @@ import { EncodeError, InvalidArgumentError, type ObjectRef } from "../../src/ind
 import { Pool } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, collected, directory, freshName, freshStore, leasedCount } from "../store/fresh.ts";
 import { ALWAYS, comparisons } from "../support/comparisons.ts";
+import { putFiller } from "../support/filler.ts";
 import { layoutOf, type Product, product, products } from "./support.ts";
 import { pricesOf } from "./tasks.ts";
 
@@ -91,7 +93,7 @@ test("refs in values keep their objects alive, and those of replaced entries don
   const store = freshStore({ capacity: "4MiB" });
   const publish = () => {
     const [replaced, kept, nested] = ["replaced", "kept", "nested"].map(name =>
-      store.put(new Uint8Array(40_000), { name }),
+      store.put(new Uint8Array(40_000), { name, pin: false }),
     );
     const entries = [
       ["a", { ref: replaced }],
@@ -103,7 +105,7 @@ test("refs in values keep their objects alive, and those of replaced entries don
   };
   publish();
   const isEvicted = () => {
-    for (let i = 0; i < 20; i++) store.put(new Uint8Array(500_000))[Symbol.dispose]();
+    for (let i = 0; i < 20; i++) putFiller(store, new Uint8Array(500_000));
     return !store.contains("replaced");
   };
   expect(await collected(isEvicted)).toBe(true);
@@ -119,7 +121,7 @@ test("disposing of a ref that was put in or read out leaves the collection's hol
   const list = SharedList.from([original, original]);
   expect(layoutOf(list).refs).toHaveLength(1);
   const evict = () => {
-    for (let i = 0; i < 20; i++) store.put(new Uint8Array(500_000))[Symbol.dispose]();
+    for (let i = 0; i < 20; i++) putFiller(store, new Uint8Array(500_000));
   };
   for (const ref of [original, list.at(0)!]) {
     ref[Symbol.dispose]();

@@ -1,10 +1,12 @@
+import { runSteps } from "../../src/base/async/steps.ts";
 import { REDUCE } from "../../src/codec/classes/serializers.ts";
 import { decode, encode, register } from "../../src/codec/index.ts";
 import type { Layout } from "../../src/collections/format.ts";
 import { type Key, SharedList } from "../../src/collections/index.ts";
 import { ENTRIES, type Entries } from "../../src/collections/read/entries.ts";
 import { USES_BEFORE_INLINING } from "../../src/collections/read/shape.ts";
-import { Builder } from "../../src/collections/write/builder.ts";
+import { keysOf } from "../../src/collections/write/builder.ts";
+import { Merger, materialize } from "../../src/collections/write/merger.ts";
 import { bigint, number, text } from "../codec/values.ts";
 import fc from "../support/fast-check.ts";
 
@@ -48,14 +50,16 @@ export function inlineShapesOf(value: unknown): void {
   for (let i = 0; i < USES_BEFORE_INLINING; i++) list.at(1);
 }
 
-/** Copies all entries of some maps or sets into a new one. */
-export function merge(sources: readonly Layout[]): Layout {
-  const builder = new Builder();
+/** Copies the entries of some maps or sets into a new one. As in a Map, a key keeps its first position and last value. */
+export function merge(sources: readonly Layout[], isCopied = (_item: number) => true): Layout {
+  const merger = new Merger();
+  const copies = new Map<Key, () => void>();
   for (const source of sources) {
-    const copy = builder.copierFrom(source);
-    for (let item = 0; item < source.entries[0].length; item++) copy(item);
+    const [copy, keys] = [merger.copierFrom(source), keysOf(source.entries)];
+    for (let item = 0; item < keys.count; item++) if (isCopied(item)) copies.set(keys.keyAt(item), () => copy(item));
   }
-  return builder.finishKeyed(false);
+  for (const copy of copies.values()) copy();
+  return runSteps(materialize(runSteps(merger.finish(1))!));
 }
 
 export function order(i: number) {

@@ -7,7 +7,7 @@ import { Cache } from "../../src/cache/index.ts";
 import { decode, encode } from "../../src/codec/index.ts";
 import { formatOf } from "../../src/codec/wire/header.ts";
 import { SharedMap, SharedSet } from "../../src/collections/index.ts";
-import { applied, convertMessage } from "../../src/copy/convert.ts";
+import { applied, flattenMessage } from "../../src/copy/flatten.ts";
 import { ObjectLostError, ObjectRef, Store } from "../../src/index.ts";
 import type { EncodedValue } from "../../src/object/item.ts";
 import { openMessages } from "../../src/store/store.ts";
@@ -101,26 +101,20 @@ test("plasmid get reads a version, and plasmid ls labels its parts with its name
   ]);
 });
 
-test("a conversion has the same bytes each time, in the format that was asked for", async () => {
+test("a flattened message has no parts, and an envelope for its collections of version 2", async () => {
   const store = freshStore();
   const rows = SharedMap.from(Array.from({ length: 1000 }, (_, i) => [i, ROWS["frozen rows"](i)] as const));
   const ref = store.put({ catalog: newVersion(), rows, names: Array(100).fill("a repeated string") });
   using messages = openMessages(store.name, { directory });
   const stored = messages.peek(String(ref)) as EncodedValue;
-  for (const format of [1, 2, 3]) {
-    const converted = await convertMessage(messages, stored, format);
-    expect(await convertMessage(messages, stored, format)).toEqual(converted);
-    const { inband, buffers, references } = applied(messages, stored, converted);
-    const value = decode(inband, { buffers }) as { catalog: Catalog; rows: typeof rows };
-    expectVersion(value.catalog, 1);
-    expect([formatOf(inband), references, layoutOf(value.rows).version]).toEqual([format, [], format === 3 ? 2 : 1]);
-    expect(value.rows.get(7)).toEqual(rows.get(7)!);
-  }
-  const withArrayKeys = messages.peek(String(store.put(SharedSet.from([["a"]])))) as EncodedValue;
-  await expect(convertMessage(messages, withArrayKeys, 2)).rejects.toThrow(/arrays as keys/);
+  const { inband, buffers, references } = applied(messages, stored, await flattenMessage(messages, stored));
+  const value = decode(inband, { buffers }) as { catalog: Catalog; rows: typeof rows };
+  expectVersion(value.catalog, 1);
+  expect([formatOf(inband), references, layoutOf(value.rows).version]).toEqual([3, [], 2]);
+  expect(value.rows.get(7)).toEqual(rows.get(7)!);
 });
 
-test("HTTP and the page get a plain collection, of version 1 unless the client reads format 3", async () => {
+test("HTTP and the page get a plain collection in the version that is stored", async () => {
   using folder = new TestFolder();
   await using server = await ServeProcess.start(folder.path, ["--capacity", "16MiB"]);
   using store = Store.open("main", { directory: folder.path, mustExist: true });
@@ -134,9 +128,9 @@ test("HTTP and the page get a plain collection, of version 1 unless the client r
     decode(await (await get(`objects/${name}`, `application/x-plasmid${parameter}`)).bytes()) as Catalog;
   expectVersion(await decoded("catalog"), 1);
   expect(Object.keys((await (await get("objects/catalog")).json()) as object)).toEqual([...catalog.keys()]);
-  expect(await (await get("objects/catalog?key=sku-1&key=sku")).json()).toBe("sku--1");
+  expect(await (await get("objects/catalog?entry=sku-1&entry=sku")).json()).toBe("sku--1");
   const copies = [decoded("rows"), decoded("rows", "; format=2"), decoded("rows", "; format=3"), decoded("index")];
-  expect((await Promise.all(copies)).map(copy => layoutOf(copy).version)).toEqual([1, 1, 2, 2]);
+  expect((await Promise.all(copies)).map(copy => layoutOf(copy).version)).toEqual([2, 2, 2, 2]);
   const size = { partBytes: expect.closeTo(catalog.byteLength, -4) };
   const preview = (await (await get("preview?name=catalog")).json()) as object;
   expect(preview).toMatchObject({ object: size, value: { kind: "tree" } });
@@ -165,8 +159,8 @@ describe("in a store that spills", () => {
     lease: store => store.lease("catalog").value,
     current: store => store.current("catalog").value,
     follow: async store => (await store.follow("catalog").next()).value,
-    update: store => store.update("catalog", old => old),
-    updateAsync: store => store.updateAsync("catalog", old => old),
+    update: store => store.update("catalog", old => old!),
+    updateAsync: store => store.updateAsync("catalog", old => old!),
   };
 
   test.each(Object.keys(READS))("%s restores a value and its base", async name => {

@@ -20,7 +20,7 @@ import { expectSame } from "../codec/same.ts";
 import { Money, Point } from "../codec/sample-classes.ts";
 import { samples } from "../codec/samples.ts";
 import { anything, plain } from "../codec/values.ts";
-import { cleanUpAfterEach, freshStore, ON_BUN } from "../store/fresh.ts";
+import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { runText, well } from "../support/program.ts";
@@ -314,7 +314,7 @@ test("an iterator continues after a loop has left it, as that of a Map does", ()
 describe("large buffers", () => {
   const large = (fill: number) => new Float64Array(5000).fill(fill);
 
-  test("typed arrays and Tensors are views of the collection, and ArrayBuffers are copies", () => {
+  test("each read of an entry has its own typed arrays, Tensors and ArrayBuffers", () => {
     const store = freshStore();
     const view = large(3);
     const list = store.getSync(
@@ -322,7 +322,7 @@ describe("large buffers", () => {
     );
     const [first, second] = [list.at(0)!, list.at(0)!];
     expect([first.a, first.b.get(1, 1), first.whole]).toEqual([large(1), 2, large(4).buffer]);
-    expect([ptr(first.a) === ptr(second.a), first.a.buffer === second.b.data.buffer]).toEqual([true, ON_BUN]);
+    expect([ptr(first.a) === ptr(second.a), first.a.buffer === second.b.data.buffer]).toEqual([false, false]);
     expect(first.whole).not.toBe(second.whole);
     expectRoundTrip({ view, buffer: view.buffer });
   });

@@ -1,5 +1,5 @@
 // A write to an array that a collection has returned changes neither the collection, nor anything that is made from it.
-import { afterAll, describe, expect, spyOn, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { Cache } from "../../src/cache/index.ts";
 import { decode, encode } from "../../src/codec/index.ts";
 import { SharedList, SharedMap } from "../../src/collections/index.ts";
@@ -10,9 +10,6 @@ import { removeFoldersAfterEach, spillFolder } from "../store/spill-folder.ts";
 
 cleanUpAfterEach();
 removeFoldersAfterEach();
-
-const warn = spyOn(process, "emitWarning").mockImplementation(() => {});
-afterAll(() => warn.mockRestore());
 
 const NAMED = { name: "m", replace: true, pin: "name" } as const;
 

@@ -76,6 +76,8 @@ export const HEAP_BYTES_PER_BYTE = 4;
 export const MAX_ENTRIES = 1 << 28;
 export const MAX_ENTRY_BYTES = 1 << 30;
 export const MAX_CHUNKS = 256;
+/** The large buffers of embedded messages start at multiples of this. */
+export const BUFFER_ALIGNMENT = 64;
 /** Maximum number of tables per version. Writers stay far below it, because layer sizes decrease geometrically. */
 export const MAX_TABLES = 64;
 // A version's last layer is called its *tail* while it is within these limits, and is stored inline in the version's
@@ -88,13 +90,17 @@ export const MAX_TAIL_BYTES = 1 << 15;
  * A numbered sequence of byte strings, spread over chunks so that it can exceed the size limit of one buffer. Item `i`
  * starts at `offsets[i]` of `chunks[chunkNumbers[i]]`.
  */
-export type Area = readonly [offsets: Uint32Array, chunkNumbers: Uint8Array, chunks: readonly Uint8Array[]];
+export type Area<Chunk = Uint8Array> = readonly [
+  offsets: Uint32Array,
+  chunkNumbers: Uint8Array,
+  chunks: readonly Chunk[],
+];
 
 /** The data of a collection, as the codec writes it. Parts that would be empty are left out. */
-export interface Layout {
+export interface Layout<Chunk = Uint8Array> {
   readonly version: number;
   /** The entries, in iteration order. */
-  readonly entries: Area;
+  readonly entries: Area<Chunk>;
   /** The hash table of a map or set. */
   readonly index?: Int32Array;
   readonly seed?: number;
@@ -104,7 +110,7 @@ export interface Layout {
   /** The property names of records. */
   readonly shapes?: Area;
   /** The large buffers of embedded messages. */
-  readonly buffers?: Area;
+  readonly buffers?: Area<Chunk>;
   /** The store refs of embedded messages. */
   readonly refs?: readonly unknown[];
   /** In a layer: the position of each of its entries in the new version. The remaining entries are tombstones. */

@@ -1,5 +1,5 @@
 import { constantOf } from "../codec/automatic/constants.ts";
-import { writtenNameOf } from "../codec/automatic/names.ts";
+import { AutomaticNames, writtenNameOf } from "../codec/automatic/names.ts";
 import type { Name } from "../codec/classes/callable.ts";
 import { nameOf } from "../codec/classes/names.ts";
 import { constructorOf, UnsupportedValue } from "../codec/classes/unsupported-reasons.ts";
@@ -17,6 +17,15 @@ export interface Kind {
   /** A combination of `IS_FROZEN` with at most one of `HAS_NO_PROTOTYPE` and `HAS_CLASS`. */
   readonly traits: number;
   readonly className: Name | null;
+}
+
+/**
+ * Returns options that match those of embedded messages. Names are forced, because a builder itself writes only
+ * instances and enumerable properties, none of which are optional.
+ */
+export function entryTypeOptions(): TypeOptions {
+  const automatic = new AutomaticNames(true).force();
+  return { code: false, plainErrors: true, automatic, hintsClasses: true, repairs: null };
 }
 
 export function isFrozen(kind: Kind): boolean {

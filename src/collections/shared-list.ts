@@ -15,20 +15,6 @@ import { Builder } from "./write/builder.ts";
 const CONTENTS = contentsProperty("SharedList", (list: SharedList) => list.slice());
 
 /**
- * Throws at code that treats the list as an array, and would otherwise read only `undefined`. It can't be on the
- * prototype: an indexed getter there makes JavaScriptCore switch every array in the process to slow storage.
- */
-const NO_INDEXES: PropertyDescriptor = {
-  get() {
-    throw new InvalidArgumentError(
-      "a SharedList has no indexes",
-      {},
-      "use list.at(index), or list.slice() for an array",
-    );
-  },
-};
-
-/**
  * An immutable list that every process reads in place. A read decodes one element, or one field of it, and returns a
  * new ordinary value each time.
  *
@@ -51,9 +37,6 @@ export class SharedList<T = unknown> implements Iterable<T> {
     this.#entries = new Entries("SharedList", source, options);
     this.length = this.#entries.count;
     Object.defineProperty(this, "contents", CONTENTS);
-    // Guarding the two ends is enough to catch loops in either direction.
-    if (this.length > 0) Object.defineProperty(this, 0, NO_INDEXES);
-    if (this.length > 1) Object.defineProperty(this, this.length - 1, NO_INDEXES);
   }
 
   /**
@@ -206,3 +189,25 @@ export class SharedList<T = unknown> implements Iterable<T> {
     return inspectEntries(this.#entries, position => [this.at(position)], depth, options);
   }
 }
+
+const isIndex = (key: string | symbol) => typeof key === "string" && /^\d+$/.test(key);
+
+// Throws at code that treats a list as an array, and would otherwise read `undefined`. This must run before the first
+// list exists: JavaScriptCore would then switch every array in the process to slow storage.
+Object.setPrototypeOf(
+  SharedList.prototype,
+  new Proxy(
+    {},
+    {
+      has: (target, key) => isIndex(key) || key in target,
+      get(target, key, list) {
+        if (!isIndex(key)) return Reflect.get(target, key, list);
+        throw new InvalidArgumentError(
+          "a SharedList has no indexes",
+          {},
+          "use list.at(index), or list.slice() for an array",
+        );
+      },
+    },
+  ),
+);

@@ -230,8 +230,10 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
    * @throws InvalidArgumentError if the map is not sorted, or an option is invalid.
    * @example `[...SharedMap.from({ pear: 4, apple: 3 }, { sorted: true }).withPrefix("ap")] // [["apple", 3]]`
    */
-  withPrefix(prefix: string | readonly ScalarKey[], options?: RangeOptions): MapIterator<[K, V]> {
-    return this.#within(prefixSpan(this.#entries, prefix, "withPrefix"), options);
+  withPrefix(prefix: string | readonly ScalarKey[], options?: RangeOptions): MapIterator<[K, V]>;
+  withPrefix(prefix: string | readonly ScalarKey[], options?: RangeOptions, list?: unknown): MapIterator<[K, V]> {
+    // As a callback of `map`, it gets an index and the array.
+    return this.#within(prefixSpan(this.#entries, prefix, "withPrefix"), list === undefined ? options : undefined);
   }
 
   /**
@@ -324,7 +326,9 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
   /** @internal */
   [RECREATE](old: unknown): (() => SharedMap) | undefined {
     const { stack } = this.#entries;
-    return old instanceof SharedMap && addsOnlyCopies(stack, old.#entries) ? () => new SharedMap(stack) : undefined;
+    return old instanceof SharedMap && addsOnlyCopies(this.#entries, old.#entries)
+      ? () => new SharedMap(stack)
+      : undefined;
   }
 
   /** @internal */

@@ -199,8 +199,10 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @throws InvalidArgumentError if the set is not sorted, or an option is invalid.
    * @example `[...SharedSet.from(["pear", "apple"], { sorted: true }).withPrefix("ap")] // ["apple"]`
    */
-  withPrefix(prefix: string | readonly ScalarKey[], options?: RangeOptions): SetIterator<K> {
-    return this.#within(prefixSpan(this.#entries, prefix, "withPrefix"), options);
+  withPrefix(prefix: string | readonly ScalarKey[], options?: RangeOptions): SetIterator<K>;
+  withPrefix(prefix: string | readonly ScalarKey[], options?: RangeOptions, list?: unknown): SetIterator<K> {
+    // As a callback of `map`, it gets an index and the array.
+    return this.#within(prefixSpan(this.#entries, prefix, "withPrefix"), list === undefined ? options : undefined);
   }
 
   /**
@@ -345,7 +347,9 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
   /** @internal */
   [RECREATE](old: unknown): (() => SharedSet) | undefined {
     const { stack } = this.#entries;
-    return old instanceof SharedSet && addsOnlyCopies(stack, old.#entries) ? () => new SharedSet(stack) : undefined;
+    return old instanceof SharedSet && addsOnlyCopies(this.#entries, old.#entries)
+      ? () => new SharedSet(stack)
+      : undefined;
   }
 
   /** @internal */

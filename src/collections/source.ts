@@ -1,4 +1,4 @@
-import { checkOptionsStrict, showValue, warnOnce } from "../base/arguments.ts";
+import { checkFunction, checkOptions, isCount, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 
@@ -15,17 +15,15 @@ export interface CollectionOptions {
 /** What `for await` accepts. */
 export type Stream<T> = AsyncIterable<T> | Iterable<T | PromiseLike<T>>;
 
-const OPTION_NAMES = new OptionNames<CollectionOptions>("A collection", { sorted: 1 });
+const OPTION_NAMES = new OptionNames<CollectionOptions>("A collection", { sorted: "boolean" });
 
 export function isSorted(options: CollectionOptions | undefined): boolean {
   if (typeof options === "function") {
     const advice = "convert the source first, as in from(source.values().map(convert))";
     throw new InvalidArgumentError("the second argument of a map or set is its options, not a function", {}, advice);
   }
-  checkOptionsStrict(options, "{ sorted: true }", OPTION_NAMES);
-  const sorted = options?.sorted ?? false;
-  if (typeof sorted === "boolean") return sorted;
-  throw new InvalidArgumentError(`sorted is ${showValue(sorted)}`, {}, "use true or false");
+  checkOptions(options, "{ sorted: true }", OPTION_NAMES);
+  return options?.sorted ?? false;
 }
 
 /** Returns a function that calls `map` as `Array.from` does, or undefined if there is nothing to call. */
@@ -33,12 +31,7 @@ export function mapperOf(map: unknown, thisArg: unknown): ((element: unknown) =>
   let index = 0;
   if (typeof map === "function") return element => map.call(thisArg, element, index++);
   // `arrays.map(SharedList.from)` passes an index.
-  if (map !== undefined && map !== null && typeof map !== "number") {
-    warnOnce(
-      "list",
-      () => `The second argument of a SharedList is ${showValue(map)}, and is ignored. Pass a function.`,
-    );
-  }
+  if (map !== undefined && map !== null && !isCount(map)) checkFunction(map, "the second argument of a SharedList");
   return undefined;
 }
 

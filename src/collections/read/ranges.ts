@@ -1,6 +1,6 @@
 // The ordered queries of sorted maps and sets. They are binary searches, so they decode about log2(count) keys.
 
-import { checkOptions, isCount, isOptions, showValue } from "../../base/arguments.ts";
+import { checkLimit, checkOptions, showValue } from "../../base/arguments.ts";
 import { partitionPoint } from "../../base/arrays/binary-search.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
@@ -27,7 +27,7 @@ interface Keys {
 /** The positions from `start` up to, but not including, `end`, which is never less than `start`. */
 export type Span = readonly [start: number, end: number];
 
-const OPTION_NAMES = new OptionNames<RangeOptions>("A range", { reverse: 1, offset: 1, limit: 1 });
+const OPTION_NAMES = new OptionNames<RangeOptions>("A range", { reverse: "boolean", offset: 1, limit: 1 });
 
 /** Yields `read(position)` for the positions of a span that the options select. */
 export function iterate<T>(
@@ -36,19 +36,10 @@ export function iterate<T>(
   read: (position: number) => T,
 ): PositionIterator<T> {
   checkOptions(options, "{ reverse: true, limit: 10 }", OPTION_NAMES);
-  // Ignore an array, whose `reverse` method would be mistaken for the option.
-  const given: RangeOptions = isOptions(options) ? options : {};
-  const reverse = given.reverse ?? false;
-  if (typeof reverse !== "boolean")
-    throw new InvalidArgumentError(`reverse is ${showValue(reverse)}`, {}, "use true or false");
-  const first = start + checkCount(given.offset ?? 0, "offset");
-  const last = Math.min(end, first + checkCount(given.limit ?? Infinity, "limit"));
+  const { reverse, offset, limit } = options ?? {};
+  const first = start + checkLimit(offset ?? 0, "offset");
+  const last = Math.min(end, first + checkLimit(limit ?? Infinity, "limit"));
   return new PositionIterator(reverse ? position => read(start + end - 1 - position) : read, first, last);
-}
-
-function checkCount(value: number, name: string): number {
-  if (isCount(value) || value === Infinity) return value;
-  throw new InvalidArgumentError(`${name} is ${showValue(value)}`, {}, "use an integer of at least 0");
 }
 
 export function lengthOf([start, end]: Span): number {

@@ -2,7 +2,6 @@ import { partitionPoint } from "../../base/arrays/binary-search.ts";
 import type { ReaderOptions } from "../../codec/classes/resolver.ts";
 import type { DecoderOptions } from "../../codec/decoder.ts";
 import type { FromStore } from "../../codec/wire/parts.ts";
-import { sealedBytes } from "../../native/views.ts";
 import { DELETED, type Layout, MAX_TAIL_BYTES, MAX_TAIL_ENTRIES } from "../format.ts";
 import { CHUNK_MASK, firstSlot, hashOf, MAX_PROBE_COST, MISMATCH_COST, tagOf } from "../hash.ts";
 import type { Key } from "../keys.ts";
@@ -67,13 +66,6 @@ export class Table {
   /** The size of the entries with their large buffers. */
   get entryBytes(): number {
     return sizeOf(this.layout.entries[2]) + sizeOf(this.layout.buffers?.[2] ?? []);
-  }
-
-  /** Returns `layout` for copying it whole. First replaces the chunks that a write through a view may have changed. */
-  sealedLayout(): Layout {
-    const chunks = (this.layout.buffers?.[2] ?? []) as Uint8Array[];
-    for (const [i, chunk] of chunks.entries()) chunks[i] = sealedBytes(chunk);
-    return this.layout;
   }
 
   addStore(store: string): void {

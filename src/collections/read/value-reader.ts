@@ -4,7 +4,7 @@ import { allowSlots, detectFrozenPrototype, setProperty } from "../../codec/type
 import { EXT_VIEW, EXT8 } from "../../codec/wire/constants.ts";
 import { latin1Slice } from "../../codec/wire/text.ts";
 import { noteGarbage } from "../../gc/thread.ts";
-import { handOut, sealedBytes } from "../../native/views.ts";
+import { handOut } from "../../native/views.ts";
 import * as f from "../format.ts";
 import { arrayIndexOf, follow, GET_IN, type Step } from "../path.ts";
 import { borrow } from "../refs.ts";
@@ -181,7 +181,7 @@ export class ValueReader extends Cursor implements Classes {
     // Apart from its buffer, a lone typed array has only primitive properties, so it needs no protective copy.
     const isView = message.bytes[0] === EXT8 && message.bytes[2] === EXT_VIEW && !message.hasWholeBuffers;
     const value = isView
-      ? this.withDecoder(decoder => decoder.decode(message.bytes, message.buffers.map(sealedBytes)))
+      ? this.withDecoder(decoder => decoder.decode(message.bytes, message.buffers))
       : this.decode(message);
     if (typeof value === "object" && value !== null && GET_IN in value) {
       this.#nested ??= new NestedCache();
@@ -352,7 +352,7 @@ export class ValueReader extends Cursor implements Classes {
   decode({ bytes, buffers, hasWholeBuffers }: Message): unknown {
     let usable = buffers;
     // An ArrayBuffer can't be decoded from a slice of a chunk, so such a message gets copies.
-    if (hasWholeBuffers) usable = buffers.map(buffer => new Uint8Array(sealedBytes(buffer)));
+    if (hasWholeBuffers) usable = buffers.map(buffer => new Uint8Array(buffer));
     // A transfer or a write must not affect the chunk. A nested collection keeps its buffers to itself.
     else if (buffers.length > 0 && !isCollection(bytes)) usable = buffers.map(handOut);
     this.#borrowedRefs ??= this.#refs.map(borrow);
@@ -360,10 +360,7 @@ export class ValueReader extends Cursor implements Classes {
   }
 
   withDecoder<T>(work: (decoder: Decoder) => T): T {
-    if (this.#decoder === undefined) {
-      this.#decoder = new this.#decoderClass(this.#options ?? BUILT_HERE, true);
-      this.#decoder.isForEntries = true;
-    }
+    this.#decoder ??= new this.#decoderClass(this.#options ?? BUILT_HERE, true);
     return this.#keepingPosition(() => work(this.#decoder!));
   }
 

@@ -5,8 +5,9 @@ import { runSteps } from "../../base/async/steps.ts";
 import { compareKeys, isKey, isSameKey, type Key } from "../keys.ts";
 import { Stack } from "../read/stack.ts";
 import { Table } from "../read/table.ts";
-import type { Builder } from "../write/builder.ts";
-import { finishLayer, merge, newLayerBuilder } from "./merge.ts";
+import { Builder } from "../write/builder.ts";
+import { Merger } from "../write/merger.ts";
+import { finishLayer, merge } from "./merge.ts";
 import { mergeStart } from "./merge-policy.ts";
 import { layerBuilderFor, tailOf, withinTail } from "./tail.ts";
 
@@ -25,7 +26,7 @@ export function withEntries(stack: Stack, builder: Builder): Stack {
     return placeOf(stack, changes.reader.readKey());
   });
   const order = places.map((_, item) => item).sort((a, b) => places[a]! - places[b]! || a - b);
-  const output = newLayerBuilder();
+  const output = new Merger(true);
   const copy = output.copierFrom(changes.layout);
   const positions = new Uint32Array(count);
   const removed: number[] = [];
@@ -56,13 +57,13 @@ export function withoutKeys(stack: Stack, keys: Iterable<unknown>): Stack {
  * Adds a layer, and folds the previous tail into it. Only tables that are not in a store yet are merged here. Merging
  * stored tables is left to the next put, which may be asynchronous.
  */
-function withLayer(old: Stack, builder: Builder, positions: Uint32Array, removed: Uint32Array): Stack {
+function withLayer(old: Stack, source: Builder | Merger, positions: Uint32Array, removed: Uint32Array): Stack {
   let hidden = 0;
   for (const position of removed) hidden += old.open(position).measureEntry();
   const changes = { positions, removed, hidden };
-  let stack = withinTail(old, builder, changes);
+  let stack = source instanceof Builder ? withinTail(old, source, changes) : undefined;
   if (stack === undefined) {
-    stack = new Stack([...old.tables, runSteps(finishLayer(old.base, builder, changes))], old.retryAt);
+    stack = new Stack([...old.tables, runSteps(finishLayer(old.base, source, changes))], old.retryAt);
     if (tailOf(old) !== undefined) stack = runSteps(merge(stack, old.tables.length - 1));
   }
   const start = mergeStart(stack, stack.tables.findLastIndex(({ stores }) => stores.length > 0) + 1);

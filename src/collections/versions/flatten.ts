@@ -1,24 +1,33 @@
+import { OpaqueName } from "../../codec/classes/opaque.ts";
+import type { Composite } from "../../codec/extension.ts";
+import { InertDecoder } from "../../codec/inert-decoder.ts";
+import { EXT_REDUCED } from "../../codec/wire/constants.ts";
 import { EncodeError } from "../../codec/wire/errors.ts";
 import { Substitute } from "../../codec/wire/parts.ts";
-import { type Layered, type Layout, MAX_TABLES } from "../format.ts";
+import { type Layered, type Layout, MAX_TABLES, MODULE } from "../format.ts";
 import { type CollectionName, Entries } from "../read/entries.ts";
-import { LayoutDecoder, toVersion1 } from "../version-1.ts";
 import { plainLayout } from "./stored.ts";
 
-/** Merges the parts of each collection in a stored message into one table. The result is the same on every machine. */
+/** An `InertDecoder` that passes the layout of each collection in a message through `convert`. */
+abstract class LayoutDecoder extends InertDecoder {
+  protected abstract convert(layout: Layout, name: string): Layout;
+
+  override create(type: Composite, fields: readonly unknown[], slot: number, at: number): object {
+    const [build, args] = fields;
+    if (type.code === EXT_REDUCED && build instanceof OpaqueName && build.module === MODULE && Array.isArray(args)) {
+      args[0] = this.convert(args[0], build.name);
+    }
+    return super.create(type, fields, slot, at);
+  }
+}
+
+/** Merges the parts of each collection in a stored message into one table. */
 export class FlatteningDecoder extends LayoutDecoder {
   /** The highest version among the resulting layouts. */
   version = 1;
-  readonly #needsVersion1: boolean;
-
-  constructor(needsVersion1: boolean) {
-    super();
-    this.#needsVersion1 = needsVersion1;
-  }
 
   protected override convert(stored: Layout, name: string): Layout {
-    const plain = plainLayout(new Entries(name as CollectionName, stored, undefined));
-    const layout = this.#needsVersion1 ? toVersion1(plain) : plain;
+    const layout = plainLayout(new Entries(name as CollectionName, stored, undefined));
     this.version = Math.max(this.version, layout.version);
     return layout;
   }

@@ -1,28 +1,58 @@
 // How the tables of a version are merged. Merges copy encoded entries, so they need no classes.
 
-import { type Layout, VERSION } from "../format.ts";
+import type { Gathered } from "../../codec/wire/parts.ts";
+import type { Layout } from "../format.ts";
 import { Stack } from "../read/stack.ts";
 import { Table } from "../read/table.ts";
 import { Builder } from "../write/builder.ts";
 import { KEYS_PER_STEP } from "../write/index-builder.ts";
+import { Merger, materialize } from "../write/merger.ts";
+import { Usage } from "../write/usage.ts";
 
-/** Returns the same version with the tables from index `start` on merged into one. Yields between steps. */
-export function* merge(stack: Stack, start: number): Generator<void, Stack> {
-  const table = start === 0 ? yield* mergeAll(stack) : yield* mergeLayers(stack, start);
+/** A merged table whose entries have not been copied yet. */
+export type Plan = Layout<Gathered>;
+
+/** All entries of a smaller base are rewritten, because its changes alone are too few to find the frequent strings. */
+const MIN_KEPT_BYTES = 1 << 18;
+
+/** Plans the merge of the tables from index `start` on. Yields between steps. */
+export function* planMerge(stack: Stack, start: number): Generator<void, Plan> {
+  const plan = start === 0 ? yield* mergeAll(stack) : yield* mergeLayers(stack, start);
   // The tables may have been released while the merge was paused.
   stack.checkMemory();
-  const merged = new Stack([...stack.tables.slice(0, start), table], start === 0 ? 0 : stack.retryAt);
-  return merged.count === stack.count ? merged : stack.fail();
+  let count = plan.entries[0].length;
+  if (start > 0) count = new Stack(stack.tables.slice(0, start)).count + plan.positions!.length - plan.removed!.length;
+  return count === stack.count ? plan : stack.fail();
 }
 
-function* mergeAll(stack: Stack): Generator<void, Table> {
-  const builder = new Builder();
-  const copiers = new Map(stack.tables.map(table => [table, builder.copierFrom(table.layout)]));
-  yield* inSteps(stack.count, position => copiers.get(stack.locate(position))!(stack.item));
-  return yield* finishBase(stack.base, builder);
+/** Returns the same version with the tables from index `start` on merged in private memory. Yields between steps. */
+export function* merge(stack: Stack, start: number, plan?: Plan): Generator<void, Stack> {
+  const layout = yield* materialize(plan ?? (yield* planMerge(stack, start)));
+  stack.checkMemory();
+  const table = newTable(stack.base, layout, start === 0 ? stack.base.stores : []);
+  return new Stack([...stack.tables.slice(0, start), table], start === 0 ? 0 : stack.retryAt);
 }
 
-function* mergeLayers(stack: Stack, start: number): Generator<void, Table> {
+function* mergeAll(stack: Stack): Generator<void, Plan> {
+  const { base, count, tables } = stack;
+  const usage = new Usage(base.layout);
+  const mayKeep = base.entryBytes >= MIN_KEPT_BYTES;
+  const [levels, items] = [new Uint8Array(count), new Uint32Array(count)];
+  yield* inSteps(count, position => {
+    const table = stack.locate(position);
+    items[position] = stack.item;
+    if (table !== base) levels[position] = tables.indexOf(table);
+    else if (mayKeep) usage.add(stack.item);
+  });
+  const merger = new Merger();
+  const copiers = tables.map(({ layout }, i) =>
+    i === 0 ? merger.copierFromBase(layout, usage) : merger.copierFrom(layout),
+  );
+  yield* inSteps(count, position => copiers[levels[position]!]!(items[position]!));
+  return yield* finishBase(base, merger);
+}
+
+function* mergeLayers(stack: Stack, start: number): Generator<void, Plan> {
   const layers = stack.tables.slice(start);
   // Start with the last layer, which is the smallest, so that each list is visited about once.
   let own: Positions = { positions: new Uint32Array(0), levels: new Uint8Array(0), items: new Uint32Array(0) };
@@ -34,9 +64,8 @@ function* mergeLayers(stack: Stack, start: number): Generator<void, Table> {
     own = translateAll(layer.positions, above, own, level);
     if (layer.items.count > KEYS_PER_STEP) yield;
   }
-  const builder = newLayerBuilder();
-  builder.reserveFor(layers.map(({ layout }) => layout));
-  const copiers = layers.map(layer => builder.copierFrom(layer.layout));
+  const merger = new Merger(true);
+  const copiers = layers.map(layer => merger.copierFrom(layer.layout));
   const { positions, levels, items } = own;
   yield* inSteps(positions.length, i => copiers[levels[i]!]!(items[i]!));
   // Keep a tombstone only if no later layer overrides it, and an unmerged table has its key.
@@ -50,26 +79,27 @@ function* mergeLayers(stack: Stack, start: number): Generator<void, Table> {
     });
   }
   // Entries that one of these layers overrode in another are dropped by the merge.
-  const hidden = layers.reduce((sum, layer) => sum + layer.hidden - layer.entryBytes, builder.entryBytes);
-  return yield* finishLayer(stack.base, builder, { positions, removed, hidden: Math.max(hidden, 0) });
+  const hidden = layers.reduce((sum, layer) => sum + layer.hidden - layer.entryBytes, merger.entryBytes);
+  const plan = yield* merger.finish(stack.base.seed, LAYER_SLOTS_PER_ENTRY);
+  return layerOf(stack.base, plan, { positions, removed, hidden: Math.max(hidden, 0) });
 }
 
 /** Copies consecutive entries of a base, with about `share` of its bytes. The first slice is a base itself. */
 export function* sliceOf(base: Table, from: number, share: number): Generator<void, Table> {
-  const builder = new Builder();
-  const copy = builder.copierFrom(base.layout);
+  const merger = new Merger();
+  const copy = merger.copierFrom(base.layout);
   const { count } = base.items;
   const maxBytes = base.entryBytes * share;
   let end = from;
   // Include a short remainder, which would otherwise need a slice of its own.
-  while (end < count && (builder.entryBytes <= maxBytes || count - end < (end - from) / 16)) {
+  while (end < count && (merger.entryBytes <= maxBytes || count - end < (end - from) / 16)) {
     copy(end++);
     if (end % KEYS_PER_STEP === 0) yield;
   }
-  if (from === 0) return yield* finishBase(base, builder);
+  if (from === 0) return newTable(base, yield* materialize(yield* finishBase(base, merger)), base.stores);
   const positions = new Uint32Array(end - from).map((_, i) => from + i);
-  const layout = yield* builder.finishInOrder(base.seed);
-  return newTable(base, layout, { version: 2, positions, removed: new Uint32Array(0), slice: true }, base.stores);
+  const layout = yield* materialize(unique(base, yield* merger.finish(base.seed)));
+  return newTable(base, { ...layout, version: 2, positions, removed: new Uint32Array(0), slice: true }, base.stores);
 }
 
 function* inSteps(count: number, work: (index: number) => void): Generator<void> {
@@ -124,27 +154,37 @@ function translateAll(
 export const LAYER_SLOTS_PER_ENTRY = 2;
 
 export function newLayerBuilder(): Builder {
-  return new Builder(VERSION, true);
+  return new Builder(true);
 }
 
-/** Indexes a new base to replace `base`. The builder must have the entries in their final order. */
-function* finishBase(base: Table, builder: Builder): Generator<void, Table> {
-  const layout = yield* builder.finishInOrder(base.seed);
-  return newTable(base, layout, base.layout.sorted === true ? { sorted: true } : {}, base.stores);
+/** Indexes a new base to replace `base`. */
+function* finishBase(base: Table, merger: Merger): Generator<void, Plan> {
+  return { ...unique(base, yield* merger.finish(base.seed)), ...(base.layout.sorted === true && { sorted: true }) };
 }
 
 /** How a layer changes the sequence of entries below it; see `Layout`. */
 export type Changes = Required<Pick<Layout, "positions" | "removed" | "hidden">>;
 
-/** Indexes a new layer above `base`. The builder must have the entries in their final order, and then the tombstones. */
-export function* finishLayer(base: Table, builder: Builder, changes: Changes): Generator<void, Table> {
+/** Indexes a new layer above `base`. `source` must have the entries in their final order, and then the tombstones. */
+export function* finishLayer(base: Table, source: Builder | Merger, changes: Changes): Generator<void, Table> {
   // With the base's seed, one hash serves all tables.
-  const layout = yield* builder.finishInOrder(base.seed, LAYER_SLOTS_PER_ENTRY);
-  return newTable(base, layout, { version: 2, ...changes }, []);
+  const layout =
+    source instanceof Builder
+      ? yield* source.finishInOrder(base.seed, LAYER_SLOTS_PER_ENTRY)
+      : yield* materialize(unique(base, yield* source.finish(base.seed, LAYER_SLOTS_PER_ENTRY)));
+  return newTable(base, layerOf(base, layout, changes), []);
 }
 
-function newTable(base: Table, layout: Layout | null, more: Partial<Layout>, stores: readonly string[]): Table {
-  const table = new Table({ ...(layout ?? base.reader.fail("it has a key twice")), ...more }, base.options);
+function layerOf<Chunk>(base: Table, layout: Layout<Chunk> | null, changes: Changes): Layout<Chunk> {
+  return { ...unique(base, layout), version: 2, ...changes };
+}
+
+function unique<Chunk>(base: Table, layout: Layout<Chunk> | null): Layout<Chunk> {
+  return layout ?? base.reader.fail("it has a key twice");
+}
+
+function newTable(base: Table, layout: Layout, stores: readonly string[]): Table {
+  const table = new Table(layout, base.options);
   table.stores = stores;
   return table;
 }

@@ -8,7 +8,6 @@ import type { Layout } from "../format.ts";
 import type { Entries } from "../read/entries.ts";
 import type { Stack } from "../read/stack.ts";
 import type { Table } from "../read/table.ts";
-import { toVersion1 } from "../version-1.ts";
 import { merge } from "./merge.ts";
 import { layeredOf } from "./table-parts.ts";
 
@@ -21,7 +20,7 @@ const flattened = new WeakMap<Stack, WeakRef<Layout>>();
 /** Returns the collection as one table. */
 export function plainLayout({ stack }: Entries): Layout {
   stack.checkMemory();
-  if (stack.tables.length === 1) return stack.base.sealedLayout();
+  if (stack.tables.length === 1) return stack.base.layout;
   const layout = flattened.get(stack)?.deref() ?? runSteps(merge(stack, 0)).base.layout;
   flattened.set(stack, new WeakRef(layout));
   return layout;
@@ -48,7 +47,7 @@ function viewLike(original: Uint8Array, { buffer, byteOffset }: Uint8Array): Arr
 /**
  * If a value contains a derived collection, or a large one from the same store, it is a new version of something. All its
  * large collections then become parts; otherwise each update would copy the unchanged ones. That needs a second pass if
- * one was already written plain. Other values stay plain, so that earlier releases can read them.
+ * one was already written plain. Other values stay plain, which needs no further objects.
  */
 class Sharing implements MessageState {
   isVersion = false;
@@ -61,13 +60,13 @@ class Sharing implements MessageState {
 
 /** Returns what is stored for a collection: the argument from which its constructor rebuilds it. */
 export function storedLayout(entries: Entries, encoder: EncodeContext): object {
-  const { store, allowsEnvelope } = encoder.destination!;
+  const { store } = encoder.destination!;
   const { stack, isDerived } = entries;
   const { stores } = stack.base;
   const sharing = encoder.stateOf(Sharing);
   const isLarge = stack.byteLength >= MIN_SHARED_BYTES;
   sharing.isVersion ||= isDerived || (isLarge && (stack.base.options as FromStore | undefined)?.store === store);
-  if (allowsEnvelope && isLarge && (stores.length === 0 || stores.includes(store))) {
+  if (isLarge && (stores.length === 0 || stores.includes(store))) {
     if (sharing.isVersion) {
       encoder.needsEnvelope = true;
       return layeredOf(entries, store);
@@ -76,13 +75,13 @@ export function storedLayout(entries: Entries, encoder: EncodeContext): object {
   }
   if (stack.tables.length === 1) stack.base.addStore(store);
   const layout = plainLayout(entries);
-  if (!allowsEnvelope) return toVersion1(layout);
   encoder.needsEnvelope ||= layout.version > 1;
   return layout;
 }
 
 /** Whether a version that was just stored adds only layers to `old` that a reader would copy; see `RECREATE`. */
-export function addsOnlyCopies({ tables, base }: Stack, old: Entries): boolean {
+export function addsOnlyCopies({ stack: { tables, base }, isMergedInStore }: Entries, old: Entries): boolean {
+  if (isMergedInStore) return false;
   const isCopied = ({ byteLength, layout }: Table, limit: number) => byteLength < limit && layout.refs === undefined;
   // The base of a plain collection would keep the replaced object leased.
   if (tables === old.stack.tables || !(old.isDerived || isCopied(base, MIN_SHARED_BYTES))) return false;

@@ -3,7 +3,15 @@
 
 import { runSteps } from "../../base/async/steps.ts";
 import { LoneView } from "../../codec/types/views.ts";
-import { type BuiltPart, Part, type PartTarget, type Steps, Substitute, type Wait } from "../../codec/wire/parts.ts";
+import {
+  type BuiltPart,
+  MIN_LEASED_PART_BYTES,
+  Part,
+  type PartTarget,
+  type Steps,
+  Substitute,
+  type Wait,
+} from "../../codec/wire/parts.ts";
 import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { type Area, type Layered, type Layout, VERSION } from "../format.ts";
@@ -11,7 +19,8 @@ import type { Entries } from "../read/entries.ts";
 import { Stack } from "../read/stack.ts";
 import { Table } from "../read/table.ts";
 import { retain } from "../refs.ts";
-import { merge, sliceOf } from "./merge.ts";
+import { checkSources } from "../write/range-area.ts";
+import { merge, type Plan, planMerge, sliceOf } from "./merge.ts";
 import { dueMergeStart, isPostponed, MAX_UNMERGED_TABLES, mergeStart, nextAttemptAt } from "./merge-policy.ts";
 
 /** A slice has at least this share of the base. Each one adds a probe to lookups. */
@@ -22,7 +31,7 @@ const LONG_WORK_BYTES = 1 << 16;
 
 /** One Part per table, because the encoder deduplicates parts by identity. */
 const tableParts = new WeakMap<Table, TablePart>();
-/** The bases that a put has replaced with a merged one. */
+/** The first table of each merge that a put has done. */
 const replaced = new WeakSet<Table>();
 /** Maps a base that was stored in slices to those slices, so that versions derived from the original reuse them. */
 const slicesOf = new WeakMap<Table, Table[]>();
@@ -77,7 +86,7 @@ class TablePart extends Part {
 
   // biome-ignore lint/correctness/useYield: the table is complete
   *build(): Generator<void, Layout> {
-    return this.#table.sealedLayout();
+    return this.#table.layout;
   }
 
   override get stored(): Layout {
@@ -96,7 +105,7 @@ class TablePart extends Part {
     const table = this.#table;
     // Only a decoded table has options. Any other was built in private memory, or is a copy.
     if (table.options === undefined) return this;
-    const copy = this.#copy?.deref() ?? new TablePart(new Table(copyOf(table.sealedLayout()), undefined));
+    const copy = this.#copy?.deref() ?? new TablePart(new Table(copyOf(table.layout), undefined));
     this.#copy = weakRef(copy);
     return copy;
   }
@@ -117,6 +126,8 @@ class MergedPart extends Part {
   readonly #stack: Stack;
   readonly #start: number;
   readonly #store: string;
+  /** Left by `#storeRanges` for the next merge. */
+  #plan: Plan | undefined;
 
   constructor(entries: Entries, start: number, store: string) {
     super();
@@ -133,6 +144,8 @@ class MergedPart extends Part {
 
   *store(target: PartTarget): Steps<object> {
     const { tables } = this.#stack;
+    const stored = yield* this.#storeRanges(target);
+    if (stored !== undefined) return stored;
     if (this.#isRequired) return this.#finish(yield* storeRequired(target, yield* this.#merge(this.#start)), false);
     let start = this.#start;
     let merged: Table[] | undefined;
@@ -147,6 +160,23 @@ class MergedPart extends Part {
     for (const table of tables.slice(this.#start, merged === undefined ? undefined : start))
       kept.push(...(yield* storeRequired(target, table)));
     return this.#finish([...kept, ...(merged ?? [])], true);
+  }
+
+  // Merges straight into the store, if that has room now. The collection then keeps its old tables, so this is only for
+  // an update, which reads a table of this size back anyway. If the application continues with the old tables instead,
+  // their next merge is private, and replaces them.
+  *#storeRanges(target: PartTarget): Steps<Plan | undefined> {
+    const first = this.#stack.tables[this.#start]!;
+    if (!target.acceptsRanges || this.byteLength < MIN_LEASED_PART_BYTES || replaced.has(first)) return undefined;
+    if (!this.#isRequired && !target.allowsOptional()) return undefined;
+    yield;
+    const plan = yield* planMerge(this.#stack, this.#start);
+    replaced.add(first);
+    for (const area of [plan.entries, plan.buffers]) if (area !== undefined) checkSources(area);
+    this.#entries.isMergedInStore = yield* target.put(plan, "none");
+    if (this.#entries.isMergedInStore) return plan;
+    this.#plan = plan;
+    return undefined;
   }
 
   // An optional merge is left to a later put, because postponing it for lack of room would need the tables.
@@ -164,10 +194,12 @@ class MergedPart extends Part {
   *#merge(start: number): Generator<void, Table> {
     // Another occurrence of the collection, or an earlier put of the same `EncodedCopy`, may have merged it.
     const { tables } = this.#entries.stack;
+    const plan = this.#plan;
+    this.#plan = undefined;
     if (tables.length !== start + 1 || tables[start - 1] !== this.#stack.tables[start - 1]) {
       if (this.#stack.tables[start]!.byteLength >= LONG_WORK_BYTES) yield;
       // Switch to the merged tables, which have the same contents, so that derived versions don't repeat the merge.
-      this.#entries.stack = yield* merge(this.#stack, start);
+      this.#entries.stack = yield* merge(this.#stack, start, plan);
     }
     if (start === 0) replaced.add(this.#stack.base);
     return this.#entries.stack.tables[start]!;
@@ -192,7 +224,7 @@ function storedValueOf(tables: readonly Table[], properties?: Partial<Layered>):
 function* storeRequired(target: PartTarget, table: Table): Steps<Table[]> {
   const stored = isSliceable(table) ? yield* storeIfFits(target, table, "brief") : undefined;
   if (stored !== undefined) return stored;
-  yield* target.put(table.sealedLayout(), "full");
+  yield* target.put(table.layout, "full");
   table.isPart = true;
   return [table];
 }
@@ -201,7 +233,7 @@ function* storeIfFits(target: PartTarget, table: Table, wait: Wait): Steps<Table
   const known = slicesOf.get(table);
   if (known?.every(({ layout }) => target.hold(layout))) return known;
   if (!target.hold(table.layout) && table.byteLength >= LONG_WORK_BYTES) yield;
-  const isWhole = yield* target.put(table.sealedLayout(), wait);
+  const isWhole = yield* target.put(table.layout, wait);
   const stored = isWhole ? [table] : isSliceable(table) ? yield* storeSlices(target, table) : undefined;
   if (stored === undefined) return undefined;
   for (const each of [table, ...stored]) each.isPart = true;

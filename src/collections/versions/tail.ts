@@ -3,7 +3,7 @@
 
 import { runSteps } from "../../base/async/steps.ts";
 import { MIN_LEASED_PART_BYTES } from "../../codec/wire/parts.ts";
-import { type Area, MAX_TAIL_BYTES, MAX_TAIL_ENTRIES } from "../format.ts";
+import { type Area, MAX_TAIL_ENTRIES } from "../format.ts";
 import { countBelow, translate } from "../read/positions.ts";
 import { Stack } from "../read/stack.ts";
 import { Table } from "../read/table.ts";
@@ -31,7 +31,7 @@ export function layerBuilderFor(stack: Stack): Builder {
   const tail = tailOf(stack);
   if (spare !== undefined && (tail === undefined || spare.hasShapesOf(tail.layout))) return spare;
   const builder = newLayerBuilder();
-  if (tail !== undefined) builder.adoptTables(tail.layout);
+  if (tail !== undefined) builder.adoptShapes(tail.layout);
   return builder;
 }
 
@@ -69,7 +69,7 @@ export function withinTail(old: Stack, builder: Builder, changes: Changes): Stac
   const hidden = (tail?.hidden ?? 0) + (hidesBelow ? changes.hidden : 0);
   const more = { version: 2, index: indexer.finish(copy.entries), seed: indexer.seed, hidden };
   const table = new Table(Object.assign(more, copy, builder.shapes()), base.options);
-  if (builder.entryBytes <= MAX_TAIL_BYTES && builder.clear()) spares.set(base, builder);
+  if (builder.clear()) spares.set(base, builder);
   const stack = new Stack([...old.tables.slice(0, tail === undefined ? undefined : -1), table], old.retryAt);
   const count = old.count + changes.positions.length - changes.removed.length;
   return indexer.winners === null && stack.count === count ? stack : old.fail();

@@ -7,7 +7,7 @@ import { copyBytes, free } from "./byte-writer.ts";
 const MAX_MOVED_BYTES = 1 << 20;
 /** Each chunk costs a reader some microseconds, so there should be few. Unused pages at its end are never touched. */
 const MIN_CHUNK_BYTES = 1 << 24;
-const MAX_CHUNK_BYTES = 1 << 30;
+export const MAX_CHUNK_BYTES = 1 << 30;
 /** Estimated garbage per item from iterators, promises and views. */
 const ITEM_GARBAGE_BYTES = 200;
 
@@ -22,17 +22,11 @@ export class AreaBuilder {
   /** The number of bytes in use in each chunk. */
   readonly #used: number[] = [];
   readonly #alignment: number;
-  #reserved = 0;
   #lastView: DataView | null = null;
 
   /** Items start at multiples of `alignment`. */
   constructor(alignment = 1) {
     this.#alignment = alignment;
-  }
-
-  /** Sizes the first chunk of an empty area for items of about this total size, so that it need not grow. */
-  reserve(bytes: number): void {
-    this.#reserved = Math.min(bytes, MIN_CHUNK_BYTES);
   }
 
   /** Copies an item into the area, and returns its number. */
@@ -75,8 +69,8 @@ export class AreaBuilder {
     const needed = (last < 0 ? 0 : this.#used[last]!) + size;
     if (last >= 0 && needed <= chunks[last]!.length) return last;
     this.#lastView = null;
-    if (last <= 0 && needed <= Math.max(MAX_MOVED_BYTES, this.#reserved)) {
-      const grown = new Uint8Array(needed <= this.#reserved ? this.#reserved : Math.max(needed * 2, 64));
+    if (last <= 0 && needed <= MAX_MOVED_BYTES) {
+      const grown = new Uint8Array(Math.max(last === 0 ? needed * 2 : needed, 64));
       if (last === 0) grown.set(chunks[0]!);
       chunks[0] = grown;
       this.#used[0] ??= 0;
@@ -139,13 +133,13 @@ export class AreaBuilder {
 }
 
 /** Unlike growing a buffer with `transfer`, this doesn't touch the unused pages of the target. */
-function moveInto<T extends Uint8Array<ArrayBuffer> | Uint32Array<ArrayBuffer>>(target: T, source: T): T {
+export function moveInto<T extends Uint8Array<ArrayBuffer> | Uint32Array<ArrayBuffer>>(target: T, source: T): T {
   target.set(source);
   free(source);
   return target;
 }
 
-function tooLarge(): InvalidArgumentError {
+export function tooLarge(): InvalidArgumentError {
   return new InvalidArgumentError(
     `a collection may have at most ${f.MAX_ENTRIES} entries and ${f.MAX_CHUNKS} chunks of about 1 GiB`,
     {},

@@ -7,18 +7,14 @@ import * as f from "../format.ts";
 import { hashOf, hashOfAscii } from "../hash.ts";
 import { isKey, KEY_TYPES, type Key, pathOfKey } from "../keys.ts";
 import { Cursor, Items } from "../read/cursor.ts";
-import { sizeOf } from "../read/layout.ts";
 import { ValueReader } from "../read/value-reader.ts";
 import { AreaBuilder } from "./area-builder.ts";
-import { CopyLimit, EntryCopier } from "./entry-copier.ts";
-import { IndexBuilder, type Keys, seedsFrom } from "./index-builder.ts";
+import { IndexBuilder, KEYS_PER_STEP, type Keys, seedsFrom } from "./index-builder.ts";
 import { sortedOrder } from "./sort.ts";
 import { ValueWriter } from "./value-writer.ts";
 
 /** An entry starts with its size, for which one byte is reserved. */
-const START = 1;
-/** Maximum shapes for `adoptTables`. It also copies unused shapes, so a larger table is rebuilt to drop those. */
-const MAX_ADOPTED_SHAPES = 64;
+export const START = 1;
 /** Maximum shapes in a builder that is reused, because each tail stores all of them, even the unused ones. */
 const MAX_REUSED_SHAPES = 16;
 
@@ -29,21 +25,24 @@ export interface Span {
   readonly end: number;
 }
 
+/** Receives the number and the value of the first entry with a key, and those of a later one. */
+export type OnRepeat = (key: Key, entries: [first: number, later: number], values: unknown[]) => void;
+
 /** Builds a collection. Each entry is encoded when it is added, so the source's values need not stay in the heap. */
 export class Builder {
   readonly #writer: ValueWriter;
   readonly #entries = new AreaBuilder();
+  readonly #buffers = new AreaBuilder(f.BUFFER_ALIGNMENT);
   readonly #isLayer: boolean;
   /** A copy of the writer's shapes, which tails share. */
   #shapes: f.Area | undefined;
 
   /**
-   * @param maxVersion values that would need a later version are embedded as messages
    * @param isLayer uses no frequent strings, and a shape for every object. Layers of similar rows then have the same
    * tables, so that merging them only has to copy bytes.
    */
-  constructor(maxVersion: number = f.VERSION, isLayer = false) {
-    this.#writer = new ValueWriter(maxVersion, isLayer);
+  constructor(isLayer = false) {
+    this.#writer = new ValueWriter(isLayer, this.#buffers);
     this.#isLayer = isLayer;
   }
 
@@ -53,19 +52,12 @@ export class Builder {
 
   /** Whether the entries depend only on the shape table, and use no frequent strings, large buffers or refs. */
   get hasOnlyShapes(): boolean {
-    return this.#isLayer && !this.#writer.hasBuffersOrRefs;
+    return this.#isLayer && this.#buffers.count === 0 && !this.#writer.hasRefs;
   }
 
   /** The size of the entries so far, with their large buffers. */
   get entryBytes(): number {
-    return this.#entries.bytes + this.#writer.bufferBytes;
-  }
-
-  /** Prepares an empty builder for copying the entries of these tables. */
-  reserveFor(sources: readonly f.Layout[]): void {
-    this.#entries.reserve(sizeOf(sources.flatMap(({ entries }) => entries[2])));
-    const bufferBytes = sizeOf(sources.flatMap(({ buffers }) => buffers?.[2] ?? []));
-    if (bufferBytes > 0) this.#writer.messages.buffers.reserve(bufferBytes);
+    return this.#entries.bytes + this.#buffers.bytes;
   }
 
   /** Adds a `[key, value]` pair to a map. */
@@ -81,7 +73,6 @@ export class Builder {
     const p = this.#writeKey(key);
     try {
       this.#add(this.#writer.writeValue(value, p, this.#entries.count));
-      if (this.#writer.losses.suspects.size > 0) this.#writer.losses.check(value, pathOfKey(key));
     } catch (error) {
       throw withPath(error, "$", pathOfKey(key));
     }
@@ -101,49 +92,17 @@ export class Builder {
   addElement(value: unknown): void {
     try {
       this.#add(this.#writer.writeValue(value, START, this.#entries.count));
-      if (this.#writer.losses.suspects.size > 0) this.#writer.losses.check(value, `$[${this.#entries.count - 1}]`);
     } catch (error) {
       throw withPath(error, "$", `$${elementStep(this.#entries.count, undefined)}`);
     }
   }
 
-  /**
-   * Returns a function that adds an entry of a map or set, given its position in `source`, without decoding it. The
-   * function throws a DecodeError if the entry is damaged, after which this builder must not be used.
-   */
-  copierFrom(source: f.Layout): (item: number) => void {
-    const writer = this.#writer;
-    const entries = this.#entries;
-    if (this.#isLayer && this.adoptTables(source)) {
-      const items = new Items(source.entries);
-      const cursor = new Cursor();
-      const limit = new CopyLimit(source);
-      return item => {
-        cursor.open(items, item);
-        limit.spend(cursor.end - cursor.p, cursor);
-        entries.addCopy(cursor.view, items.offsets[item]!, cursor.end);
-      };
-    }
-    const copier = new EntryCopier(source, writer);
-    return item => {
-      const size = writer.close(START, copier.copy(item, START, entries.count));
-      entries.addCopy(writer.view, 0, size);
-    };
+  /** See `ValueWriter.adoptShapes`. */
+  adoptShapes(source: f.Layout): void {
+    this.#writer.adoptShapes(source);
   }
 
-  /** Tries to add the source's shapes under the same numbers. If so, its entries can be copied byte for byte. */
-  adoptTables(source: f.Layout): boolean {
-    const count = source.shapes?.[0].length ?? 0;
-    if (source.strings || source.buffers || source.refs || count > MAX_ADOPTED_SHAPES) return false;
-    const reader = new ValueReader(source, undefined);
-    for (let number = 0; number < count; number++) {
-      const { names, kind } = reader.shape(number);
-      if (this.#writer.shapeOf(names, kind) !== number) return false;
-    }
-    return true;
-  }
-
-  /** Like `adoptTables`, but adds nothing. */
+  /** Whether the entries of a layer have the same bytes here. */
   hasShapesOf({ strings, buffers, refs, shapes }: f.Layout): boolean {
     if (strings || buffers || refs) return false;
     const own = this.shapes().shapes;
@@ -192,7 +151,8 @@ export class Builder {
   }
 
   finishList(): f.Layout {
-    return { version: this.#writer.version, entries: this.#entries.area(), ...this.#writer.tables() };
+    const buffers = this.#buffers.count > 0 && { buffers: this.#buffers.area() };
+    return { version: this.#writer.version, entries: this.#entries.area(), ...this.#writer.tables(), ...buffers };
   }
 
   /** Finishes a map or set. `newSeed` replaces the random source of hash seeds. */
@@ -201,8 +161,8 @@ export class Builder {
   }
 
   /** Like `finishKeyed`, but lets the event loop run, because indexing and sorting millions of keys takes seconds. */
-  finishKeyedAsync(sorted: boolean): Promise<f.Layout> {
-    return runStepsAsync(this.#keyedSteps(sorted), undefined, TIME_SLICE_MS);
+  finishKeyedAsync(sorted: boolean, onRepeat?: OnRepeat): Promise<f.Layout> {
+    return runStepsAsync(this.#keyedSteps(sorted, undefined, onRepeat), undefined, TIME_SLICE_MS);
   }
 
   /** Indexes the entries in their current order, trying `seed` first. Returns null if a key is repeated. */
@@ -212,17 +172,35 @@ export class Builder {
     return { ...this.finishList(), index: indexer.finish(this.#entries.area()), seed: indexer.seed };
   }
 
-  *#keyedSteps(sorted: boolean, newSeed?: () => number): Generator<void, f.Layout> {
+  *#keyedSteps(sorted: boolean, newSeed?: () => number, onRepeat?: OnRepeat): Generator<void, f.Layout> {
     let indexer = yield* IndexBuilder.build(keysOf(this.#entries.area()), newSeed);
     // Rearranging the entries needs about as much memory as the index, so free the index and rebuild it.
     if (indexer.winners !== null || sorted) {
       indexer.discard();
+      if (indexer.winners !== null && onRepeat) yield* this.#reportRepeats(indexer.winners, onRepeat);
       if (indexer.winners !== null) this.#removeReplaced(indexer.winners);
       if (sorted) this.#entries.select(yield* sortedOrder(keysOf(this.#entries.area())));
       indexer = yield* IndexBuilder.build(keysOf(this.#entries.area()), newSeed);
     }
     const index = indexer.finish(this.#entries.area());
     return { ...this.finishList(), index, seed: indexer.seed, ...(sorted && { sorted }) };
+  }
+
+  *#reportRepeats(winners: Int32Array, onRepeat: OnRepeat): Generator<void, void> {
+    const layout = this.finishList();
+    const items = new Items(layout.entries);
+    const reader = new ValueReader(layout, undefined);
+    const read = (entry: number): [Key, unknown] => {
+      reader.open(items, entry);
+      return [reader.readKey(), reader.readAt([])];
+    };
+    for (let later = 0; later < winners.length; later++) {
+      if (later % KEYS_PER_STEP === 0) yield;
+      const first = ~winners[later]!;
+      if (first < 0) continue;
+      const [key, value] = read(first);
+      onRepeat(key, [first, later], [value, read(later)[1]]);
+    }
   }
 
   #removeReplaced(winners: Int32Array<ArrayBuffer>): void {
@@ -235,7 +213,7 @@ export class Builder {
       winners[count++] = entry;
     }
     const isErased = (entry: number) => isKept[entry] === 0;
-    this.#writer.erase(isErased);
+    this.#writer.erase(isErased, this.#buffers);
     this.#entries.erase(isErased);
     this.#entries.select(new Uint32Array(winners.buffer, 0, count));
   }
@@ -243,15 +221,20 @@ export class Builder {
 
 export function keysOf(entries: f.Area): Keys {
   const items = new Items(entries);
+  return keysAt(items.count, (cursor, entry) => cursor.open(items, entry));
+}
+
+/** Returns the keys of the entries to which `open` moves a cursor. */
+export function keysAt(count: number, open: (cursor: Cursor, entry: number) => void): Keys {
   const cursor = new Cursor();
   return {
-    count: items.count,
+    count,
     keyAt(entry) {
-      cursor.open(items, entry);
+      open(cursor, entry);
       return cursor.readKey();
     },
     hashAt(entry, seed) {
-      cursor.open(items, entry);
+      open(cursor, entry);
       const tag = cursor.peek();
       // Creating a string would cost more than all the rest of indexing.
       if ((tag & ~f.TAG_PAYLOAD) !== f.SHORT_ASCII) return hashOf(cursor.readKey(), seed);

@@ -23,7 +23,7 @@ export const ENTRY_LIMIT: SizeLimit = {
 export class ByteWriter {
   bytes: Uint8Array = new Uint8Array(256);
   view: DataView = new DataView(this.bytes.buffer);
-  /** The format version that the output so far needs. Earlier releases read only version 1. */
+  /** The format version that the output so far needs. */
   version = 1;
 
   /** Makes room for `count` bytes at `p`, and for a header after them. */

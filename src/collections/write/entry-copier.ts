@@ -1,6 +1,5 @@
-import { InertDecoder } from "../../codec/convert.ts";
+import { InertDecoder } from "../../codec/inert-decoder.ts";
 import * as c from "../../codec/wire/constants.ts";
-import { sealedBytes } from "../../native/views.ts";
 import type { Layout } from "../format.ts";
 import * as f from "../format.ts";
 import type { Kind } from "../kind.ts";
@@ -235,7 +234,7 @@ export class EntryCopier {
     if (this.#version > 1 && Buffer.prototype.includes.call(message.bytes, COLLECTION_MARK)) writer.version = 2;
     // Refs get new numbers, which may be wider and so change the enclosing sizes. Such a message is encoded again.
     if (this.#hasRefs && mayHaveRefs(message.bytes)) return writer.writeMessage(reader.decode(message), p, null);
-    return writer.copyMessage({ ...message, buffers: message.buffers.map(sealedBytes) }, p);
+    return writer.copyMessage(message, p);
   }
 }
 

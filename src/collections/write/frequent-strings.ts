@@ -56,6 +56,18 @@ export class FrequentStrings {
     return this.#add(source.bytes.subarray(start, end));
   }
 
+  /** Gives the next number to a string of another table. An empty one is a placeholder, and is never found. */
+  adopt(text: string): void {
+    const end = this.#writer.writeString(text, 1);
+    const hash = hashBytes(this.#writer, 1, end);
+    const number = this.#add(this.#writer.bytes.subarray(1, end));
+    if (text === "") return;
+    const slot = () => (hash >>> (32 - this.#slotBits)) * 2;
+    while (this.#slots === null || (this.#slots[slot() + 1] !== 0 && this.#slotBits < MAX_SLOT_BITS)) this.#grow();
+    this.#slots[slot()] = hash;
+    this.#slots[slot() + 1] = MIN_OCCURRENCES + number;
+  }
+
   /** The top bits of a hash are its slot, so the strings of a smaller table don't collide in a larger one. */
   #grow(): void {
     const old = this.#slots ?? [];

@@ -24,7 +24,7 @@ export class IndexBuilder {
   readonly seed: number;
   /**
    * Resolves duplicate keys; null if there are none. As in a Map, a key keeps its first position and its last value. So
-   * the element at a key's first entry is the number of its last entry, and those at its other entries are -1.
+   * the element at a key's first entry is the number of its last entry, and those at its other entries are `~first`.
    */
   winners: Int32Array<ArrayBuffer> | null = null;
   readonly #keys: Keys;
@@ -79,7 +79,7 @@ export class IndexBuilder {
   #replace(first: number, repeat: number): true {
     this.winners ??= countTo(this.#keys.count);
     this.winners[first] = repeat;
-    this.winners[repeat] = -1;
+    this.winners[repeat] = ~first;
     return true;
   }
 
@@ -89,7 +89,7 @@ export class IndexBuilder {
   }
 
   /** Returns the finished table. `entries` must be numbered as the keys were. */
-  finish([offsets, chunkNumbers]: Area): Int32Array {
+  finish([offsets, chunkNumbers]: Area<unknown>): Int32Array {
     const slots = this.#slots;
     for (let slot = 0; slot < slots.length; slot += 2) {
       if (slots[slot + 1] === 0) continue;

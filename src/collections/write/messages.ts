@@ -7,30 +7,23 @@ import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import * as f from "../format.ts";
 import type { Message } from "../read/value-reader.ts";
 import { retain } from "../refs.ts";
-import { AreaBuilder } from "./area-builder.ts";
+import type { AreaBuilder } from "./area-builder.ts";
 import { type ByteWriter, ENTRY_LIMIT } from "./byte-writer.ts";
-import type { EntryLosses } from "./entry-losses.ts";
 
 /** Typed arrays of at least this many bytes are read in place, as in a store. */
 const IN_PLACE_BYTES = 32768;
-const BUFFER_ALIGNMENT = 64;
+
+/** Receives the large buffers of a table. */
+export type Buffers = Pick<AreaBuilder, "count" | "add">;
 
 /** Records the highest format version of nested collections, because the outer collection must declare it too. */
 class EmbeddedEncoder extends Encoder {
   nestedVersion = 1;
-  losses!: EntryLosses;
   /** Store options and `putAsync` don't help, because entries are encoded before a put. */
   readonly advice = {
     code: "give the collection a ref to it, from put() on a store opened with { code: true }",
     blob: "give the collection its bytes (await blob.bytes()), or a ref (await store.putAsync(blob))",
   };
-
-  /** Leaves the check to the builder, which knows the whole entry and its key. */
-  protected override checkSuspects(_value: unknown, isEncoded: boolean): void {
-    if (isEncoded) for (const [subject, object] of this.suspects) this.losses.suspects.set(subject, object);
-    if (this.repairs !== null) this.losses.needsRepairs = true;
-    this.suspects.clear();
-  }
 
   override fieldsOf(type: Composite, value: object): readonly unknown[] {
     const fields = super.fieldsOf(type, value);
@@ -44,8 +37,8 @@ class EmbeddedEncoder extends Encoder {
 /** Encodes the parts of values that are not plain data, and collects their large buffers and refs. */
 export class Messages {
   readonly #encoder: EmbeddedEncoder;
-  readonly buffers: AreaBuilder = new AreaBuilder(BUFFER_ALIGNMENT);
-  readonly #refs: unknown[] = [];
+  readonly #buffers: Buffers;
+  readonly refs: unknown[] = [];
   readonly #refNumbers = new WeakMap<object, number>();
   /** The entry that each buffer belongs to. */
   readonly #bufferOwners: number[] = [];
@@ -54,9 +47,10 @@ export class Messages {
   #newBuffers: Uint8Array[] = [];
   readonly #newRefs = new Set<number>();
 
-  constructor(losses: EntryLosses) {
+  constructor(buffers: Buffers) {
+    this.#buffers = buffers;
     const index = (ref: object) => {
-      const number = getOrInsertComputed(this.#refNumbers, ref, () => this.#refs.push(retain(ref)) - 1);
+      const number = getOrInsertComputed(this.#refNumbers, ref, () => this.refs.push(retain(ref)) - 1);
       this.#newRefs.add(number);
       return number;
     };
@@ -65,8 +59,6 @@ export class Messages {
       references: { index },
       automaticNames: true,
     });
-    this.#encoder.losses = losses;
-    this.#encoder.copiesShared = true;
     this.#encoder.sizeLimit = ENTRY_LIMIT;
   }
 
@@ -92,7 +84,7 @@ export class Messages {
   copy({ bytes, buffers, hasWholeBuffers }: Message, output: ByteWriter, p: number): number {
     p = output.writeVarint(buffers.length * 2 + (hasWholeBuffers ? 1 : 0), p);
     for (const buffer of buffers) {
-      p = output.writeVarint(this.buffers.count + this.#newBuffers.push(buffer) - 1, p);
+      p = output.writeVarint(this.#buffers.count + this.#newBuffers.push(buffer) - 1, p);
       p = output.writeVarint(buffer.length, p);
     }
     output.ensure(p, bytes.length);
@@ -108,23 +100,16 @@ export class Messages {
 
   /** Stores the buffers and refs of the messages since the last `commit`, which belong to `entry`. */
   commit(entry: number): void {
-    for (const buffer of this.#newBuffers) this.#bufferOwners[this.buffers.add(buffer)] = entry;
+    for (const buffer of this.#newBuffers) this.#bufferOwners[this.#buffers.add(buffer)] = entry;
     for (const ref of this.#newRefs) this.#refUses.push([entry, ref]);
     this.discard();
   }
 
   /** Drops the buffers and refs of replaced entries. */
-  erase(isErased: (entry: number) => boolean): void {
-    this.buffers.erase(buffer => isErased(this.#bufferOwners[buffer]!));
-    const refs = this.#refs.slice();
-    this.#refs.fill(null);
-    for (const [entry, ref] of this.#refUses) if (!isErased(entry)) this.#refs[ref] = refs[ref];
-  }
-
-  tables(): Pick<f.Layout, "buffers" | "refs"> {
-    return {
-      ...(this.buffers.count > 0 && { buffers: this.buffers.area() }),
-      ...(this.#refs.length > 0 && { refs: this.#refs }),
-    };
+  erase(isErased: (entry: number) => boolean, buffers: AreaBuilder): void {
+    buffers.erase(buffer => isErased(this.#bufferOwners[buffer]!));
+    const refs = this.refs.slice();
+    this.refs.fill(null);
+    for (const [entry, ref] of this.#refUses) if (!isErased(entry)) this.refs[ref] = refs[ref];
   }
 }

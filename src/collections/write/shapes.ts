@@ -9,6 +9,8 @@ const RECENT_SLOTS = 64;
 const MAX_NAMES = 1024;
 const MAX_CANDIDATES = 1 << 14;
 const MAX_TOTAL_BYTES = 1 << 20;
+/** A shape has at least one name. */
+const PLACEHOLDER = { names: [""], kind: null };
 
 interface Shape {
   readonly names: readonly string[];
@@ -45,9 +47,7 @@ export class Shapes {
     slot = (slot + (names[0]!.charCodeAt(0) | 0)) % RECENT_SLOTS;
     const recent = this.#recent[slot];
     if (recent !== undefined && areSameKeys(recent.names, names) && isSameKind(recent.kind, kind)) return recent.number;
-    const id = JSON.stringify(
-      kind === null ? names : [kind.traits, kind.className?.name, kind.className?.module, names],
-    );
+    const id = idOf(names, kind);
     const shape = this.#known.get(id) ?? (counts ? this.#consider(id, names, kind) : undefined);
     if (shape === undefined) return -1;
     this.#recent[slot] = shape;
@@ -62,16 +62,33 @@ export class Shapes {
       this.#candidates.add(hash);
       return undefined;
     }
+    const end = this.#write(names, kind);
+    return end - 1 > f.MAX_SHAPE_BYTES ? undefined : this.#add(id, names, kind, end);
+  }
+
+  /** Gives the next number to a shape of another table, or to a placeholder. */
+  adopt({ names, kind }: Omit<Shape, "number"> = PLACEHOLDER): void {
+    this.#add(idOf(names, kind), names, kind, this.#write(names, kind));
+  }
+
+  #write(names: readonly string[], kind: Kind | null): number {
+    let end = writeKind(this.#writer, kind, 1);
+    for (const name of names) end = this.#writer.writeString(name, end);
+    return end;
+  }
+
+  #add(id: string, names: readonly string[], kind: Kind | null, payloadEnd: number): Shape {
     const writer = this.#writer;
-    let end = writeKind(writer, kind, 1);
-    for (const name of names) end = writer.writeString(name, end);
-    if (end - 1 > f.MAX_SHAPE_BYTES) return undefined;
-    end = writer.close(1, end);
+    const end = writer.close(1, payloadEnd);
     this.#totalBytes += end;
     const shape = { names, kind, number: this.items.add(writer.bytes.subarray(0, end)) };
     this.#known.set(id, shape);
     return shape;
   }
+}
+
+function idOf(names: readonly string[], kind: Kind | null): string {
+  return JSON.stringify(kind === null ? names : [kind.traits, kind.className?.name, kind.className?.module, names]);
 }
 
 /** Writes what precedes the names of an object that is not plain. */

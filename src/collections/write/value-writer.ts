@@ -10,15 +10,18 @@ import { undefinedOrHole } from "../../codec/types/sparse-array.ts";
 import { CONSTANT_HOLE } from "../../codec/wire/constants.ts";
 import { EncodeError } from "../../codec/wire/errors.ts";
 import * as f from "../format.ts";
-import { isOnlyFrozen, type Kind, kindOf } from "../kind.ts";
-import type { Message } from "../read/value-reader.ts";
+import { entryTypeOptions, isOnlyFrozen, type Kind, kindOf } from "../kind.ts";
+import { type Message, ValueReader } from "../read/value-reader.ts";
+import type { AreaBuilder } from "./area-builder.ts";
 import { ByteWriter } from "./byte-writer.ts";
-import { EntryLosses } from "./entry-losses.ts";
 import { FrequentStrings } from "./frequent-strings.ts";
-import { Messages } from "./messages.ts";
+import { type Buffers, Messages } from "./messages.ts";
 import { Shapes, writeKind } from "./shapes.ts";
 
 type Row = Record<string, unknown>;
+
+/** Maximum shapes for `adoptShapes`. It also copies unused shapes, so a larger table is rebuilt to drop those. */
+const MAX_ADOPTED_SHAPES = 64;
 
 /** Thrown when the parts of a value can't be written separately, because of the objects that they share. */
 const INSEPARABLE = Symbol("inseparable");
@@ -34,8 +37,7 @@ const INSEPARABLE = Symbol("inseparable");
 export class ValueWriter extends ByteWriter {
   readonly #strings: FrequentStrings | null;
   readonly shapes: Shapes;
-  readonly losses: EntryLosses = new EntryLosses();
-  readonly #allowsVersion2: boolean;
+  readonly #typeOptions = entryTypeOptions();
   /** The objects of the current value. In the second pass, the repeated ones have the first numbers. */
   readonly #seen = new Memo();
   /** The objects that the first pass has met more than once. */
@@ -43,16 +45,17 @@ export class ValueWriter extends ByteWriter {
   #isFirstPass = true;
   /** The number of objects that the second pass may refer to at this point. */
   #sharedCount = 0;
+  readonly #buffers: Buffers;
   #messages: Messages | null = null;
   /** The current value, until `willPassLimit` has checked its size. */
   #unmeasured: unknown;
 
-  /** See `Builder` for the arguments. */
-  constructor(maxVersion: number, isLayer: boolean) {
+  /** See `Builder` for `isLayer`. */
+  constructor(isLayer: boolean, buffers: Buffers) {
     super();
+    this.#buffers = buffers;
     this.#strings = isLayer ? null : new FrequentStrings();
     this.shapes = new Shapes(isLayer);
-    this.#allowsVersion2 = maxVersion >= 2;
   }
 
   /** Writes the value of entry number `entry`. @throws EncodeError; any error thrown by a getter */
@@ -95,18 +98,33 @@ export class ValueWriter extends ByteWriter {
     return this.close(start, p);
   }
 
-  get messages(): Messages {
-    this.#messages ??= new Messages(this.losses);
+  get #embedded(): Messages {
+    this.#messages ??= new Messages(this.#buffers);
     return this.#messages;
   }
 
-  get hasBuffersOrRefs(): boolean {
-    return this.#messages !== null && Object.keys(this.#messages.tables()).length > 0;
+  get hasRefs(): boolean {
+    return this.#messages !== null && this.#messages.refs.length > 0;
   }
 
-  /** The size of the large buffers so far. */
-  get bufferBytes(): number {
-    return this.#messages?.buffers.bytes ?? 0;
+  /** Tries to add the shapes of a layer under the same numbers. If so, its entries can be copied byte for byte. */
+  adoptShapes(source: f.Layout): boolean {
+    const count = source.shapes?.[0].length ?? 0;
+    if (source.strings || source.buffers || source.refs || count > MAX_ADOPTED_SHAPES) return false;
+    const reader = new ValueReader(source, undefined);
+    for (let number = 0; number < count; number++) {
+      const { names, kind } = reader.shape(number);
+      if (this.shapeOf(names, kind) !== number) return false;
+    }
+    return true;
+  }
+
+  /** Starts the tables with the strings and shapes of a base. Placeholders take the numbers of those that are unused. */
+  adoptUsed(source: f.Layout, { strings, shapes }: Record<"strings" | "shapes", Uint8Array>): void {
+    const reader = new ValueReader(source, undefined);
+    for (const [number, isUsed] of strings.entries()) this.#strings!.adopt(isUsed ? reader.frequentString(number) : "");
+    for (const [number, isUsed] of shapes.entries()) this.shapes.adopt(isUsed ? reader.shape(number) : undefined);
+    this.version = source.version;
   }
 
   /** Stores the buffers and refs of the messages that were written for entry number `entry`. */
@@ -121,16 +139,16 @@ export class ValueWriter extends ByteWriter {
   }
 
   /** Drops the buffers and refs of replaced entries. */
-  erase(isErased: (entry: number) => boolean): void {
-    this.#messages?.erase(isErased);
+  erase(isErased: (entry: number) => boolean, buffers: AreaBuilder): void {
+    this.#messages?.erase(isErased, buffers);
   }
 
-  /** The tables that the written values refer to. */
-  tables(): Pick<f.Layout, "strings" | "shapes" | "buffers" | "refs"> {
+  /** The tables that the written values refer to, apart from the buffers. */
+  tables(): Pick<f.Layout, "strings" | "shapes" | "refs"> {
     return {
       ...(this.#strings !== null && this.#strings.items.count > 0 && { strings: this.#strings.items.area() }),
       ...(this.shapes.items.count > 0 && { shapes: this.shapes.items.area() }),
-      ...this.#messages?.tables(),
+      ...(this.hasRefs && { refs: this.#messages!.refs }),
     };
   }
 
@@ -180,7 +198,7 @@ export class ValueWriter extends ByteWriter {
     }
     this.#repeated ??= new Set();
     // Number 0 is the value itself, so this is a cycle.
-    if (!this.#allowsVersion2 || number === 0 || this.#repeated.add(object).size > f.MAX_SHARED) throw INSEPARABLE;
+    if (number === 0 || this.#repeated.add(object).size > f.MAX_SHARED) throw INSEPARABLE;
     return p;
   }
 
@@ -202,20 +220,23 @@ export class ValueWriter extends ByteWriter {
 
   /** Writes an object that is not plain data. */
   #writeSpecial(object: object, p: number, depth: number): number {
-    if (!this.#allowsVersion2) return this.#writeEmbedded(object, p);
     const prototype = Object.getPrototypeOf(object) as object | null;
     if (Array.isArray(object)) {
-      if (prototype === Array.prototype && isOnlyFrozen(object, object.length + 1, this.losses) && !hasHoles(object)) {
+      if (
+        prototype === Array.prototype &&
+        isOnlyFrozen(object, object.length + 1, this.#typeOptions) &&
+        !hasHoles(object)
+      ) {
         this.version = 2;
         return this.#writeArray(f.FROZEN_ARRAY, object, p, depth + 1);
       }
     } else if (isDate(object, prototype)) {
-      if (isOnlyFrozen(object, 0, this.losses)) {
+      if (isOnlyFrozen(object, 0, this.#typeOptions)) {
         this.version = 2;
         return this.writeDouble(f.FROZEN_DATE, object.getTime(), p);
       }
     } else {
-      const kind = kindOf(object, prototype, this.losses);
+      const kind = kindOf(object, prototype, this.#typeOptions);
       if (kind !== null) return this.#writeRecord(object as Row, Object.keys(object), kind, p, depth + 1);
     }
     return this.#writeEmbedded(object, p);
@@ -285,13 +306,13 @@ export class ValueWriter extends ByteWriter {
   /** Embeds a value as a message. Adds every object that it contains to `objects`, if given. */
   writeMessage(value: unknown, p: number, objects: Set<object> | null): number {
     const start = this.open(f.MESSAGE, p);
-    return this.close(start, this.messages.write(value, this, start, objects));
+    return this.close(start, this.#embedded.write(value, this, start, objects));
   }
 
   /** Embeds a message of another collection. It must not contain refs. */
   copyMessage(message: Message, p: number): number {
     const start = this.open(f.MESSAGE, p);
-    return this.close(start, this.messages.copy(message, this, start));
+    return this.close(start, this.#embedded.copy(message, this, start));
   }
 }
 
