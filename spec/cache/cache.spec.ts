@@ -1,8 +1,8 @@
-import { describe, expect, jest, spyOn, test } from "bun:test";
+import { describe, expect, jest, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { deepFreeze } from "../../src/cache/freeze.ts";
 import { Cache, type CacheOptions } from "../../src/cache/index.ts";
 import { STATS_NAME, StatsRecorder } from "../../src/cache/stats.ts";
+import { deepFreeze } from "../../src/codec/registry/freeze.ts";
 import {
   BadNameError,
   EncodeError,
@@ -399,10 +399,8 @@ test("invalid arguments cause errors that name them", async () => {
   expect(() => Cache.destroy("nothing", { directory })).toThrow(StoreNotFoundError);
 });
 
-test("open() warns about the tags option, which only applies to individual calls", () => {
-  using warn = spyOn(process, "emitWarning").mockImplementation(() => {});
-  freshCache({ tags: ["users"] } as CacheOptions);
-  expect(warn.mock.calls[0]?.[0]).toContain('ignores the option "tags"');
+test("open() refuses the tags option, which only applies to individual calls", () => {
+  expect(() => freshCache({ tags: ["users"] } as CacheOptions)).toThrow('no option "tags". Pass it to each call.');
 });
 
 test("a closed or destroyed cache refuses to delete values", () => {

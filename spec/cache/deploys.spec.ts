@@ -1,7 +1,9 @@
 /** Entries whose classes the reader no longer has. spec/store/combined/deploys.ts also moves real modules. */
+
 import { expect, test } from "bun:test";
 import { register, registerSerializer, unregister } from "../../src/codec/index.ts";
 import { SharedList, SharedMap } from "../../src/collections/index.ts";
+import { DecodeError } from "../../src/index.ts";
 import { warnings } from "../snapshot/support.ts";
 import { cleanUpAfterEach, freshCache, sameCache } from "./caches.ts";
 
@@ -60,18 +62,24 @@ for (const decoded of ["fresh", "shared"] as const)
     expect([...warned]).toEqual([expect.stringContaining(release.name)]);
   });
 
-test("update, expire and delete work on an entry whose class is missing", () => {
+test("an entry whose class is missing can be expired and deleted, but is updated only once it is stale", () => {
   const cache = freshCache({ grace: "1h" });
   const release = deployed();
   for (const key of ["update", "expire", "delete"]) cache.set(key, new release.Money(7));
+  cache.set("stale", new release.Money(7), { ttl: 0 });
   release[Symbol.dispose]();
   using _ = warnings();
-  expect(cache.update("update", old => old ?? "new")).toBe("new");
+  expect(() => cache.update("update", old => old ?? "new")).toThrow(DecodeError);
+  expect([cache.get("update"), cache.update("stale", old => old ?? "new")]).toEqual([undefined, "new"]);
   expect([cache.expire("expire"), cache.delete("delete")]).toEqual([true, true]);
   // A process of the earlier deploy must see those changes.
   register(release.name, release.Money);
   using __ = release;
-  expect([cache.get("update"), cache.get("expire"), cache.get("delete")]).toEqual(["new", undefined, undefined]);
+  expect([cache.get("update"), cache.get("expire"), cache.get("delete")]).toEqual([
+    new release.Money(7),
+    undefined,
+    undefined,
+  ]);
 });
 
 test("an entry that its serializer no longer understands is a miss", async () => {

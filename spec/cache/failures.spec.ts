@@ -97,15 +97,9 @@ describe("errors", () => {
     for (let i = 0; i < 5; i++)
       expect(await cache.getOrSet("key", () => Promise.reject(new Error("down")))).toBe("old");
     expect(cache.stats().total.errors).toBe(5);
-    expect(warn.mock.calls).toEqual([[expect.stringMatching(/"key".* Error: down/), expect.anything()]]);
-  });
-
-  test("unstorage warns once about values that do not fit", () => {
-    const warn = spyOnWarnings();
-    const driver = plasmidDriver({ name: freshName(), capacity: "1MiB", directory });
-    for (const key of ["a", "b"]) driver.setItemRaw(key, new Uint8Array(2 << 20));
-    driver.dispose();
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('no space for "a"'), expect.anything()]]);
+    expect(warn.mock.calls).toEqual([
+      [expect.stringMatching(/"key".* Error: down/), "PlasmidWarning", "PLASMID_REFRESH_FAILED"],
+    ] as never);
   });
 });
 

@@ -68,7 +68,7 @@ test(
     const users = Array.from({ length: PROCESSES }, start);
     const faults: string[] = [];
     let kills = 0;
-    for (const end = Date.now() + SECONDS * 1000; Date.now() < end; ) {
+    for (const end = Date.now() + SECONDS * 1000; kills <= SECONDS / 2 || Date.now() < end; ) {
       await Bun.sleep(20 + random(150));
       const i = random(PROCESSES);
       if (!users[i]!.isReady) continue;
@@ -85,7 +85,6 @@ test(
     const steps = last.filter(line => line.startsWith("steps "));
     faults.push(...last.filter(line => !steps.includes(line)));
     expect({ seed, faults }).toEqual({ seed, faults: [] });
-    expect(kills).toBeGreaterThan(SECONDS / 2);
     expect(steps).toHaveLength(PROCESSES);
     for (let key = 0; key < KEYS; key++) expect(await cache.getOrSet(`page/${key}`, () => 1)).toBeDefined();
   },

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import type { Cache } from "../../src/cache/index.ts";
-import { InvalidArgumentError } from "../../src/index.ts";
+import { InvalidArgumentError, StoreFullError } from "../../src/index.ts";
 import { FAKE_TIMERS } from "../support/fake-timers.ts";
 import { cleanUpAfterEach, freshCache, sameCache, startUser } from "./caches.ts";
 
@@ -90,16 +90,16 @@ test("errors change nothing", () => {
   expect(() => cache.update("key", () => ({ part: Symbol() }))).toThrow("$.part");
   expect(() => cache.update("key", async () => 2)).toThrow("returned a promise");
   expect(() => cache.update("key", 2 as never)).toThrow(InvalidArgumentError);
-  expect(() => cache.update("key", () => 2, { anywhere: true } as never)).toThrow("`anywhere`");
+  expect(() => cache.update("key", () => 2, { anywhere: true } as never)).toThrow('no option "anywhere"');
   expect(cache.get("key")).toBe(1);
 });
 
-test("the new value may reuse the old one's space, and if it still does not fit, the key is deleted", () => {
+test("a new value that does not fit beside the old one changes nothing", () => {
   const cache = freshCache<string>({ capacity: "2MiB" });
   cache.set("key", "a".repeat(1_200_000));
-  cache.update("key", text => text!.toUpperCase());
-  expect(cache.get("key")![0]).toBe("A");
-  expect([cache.update("key", text => text!.repeat(2)).length, cache.has("key")]).toEqual([2_400_000, false]);
+  for (const change of [(text = "") => text.toUpperCase(), (text = "") => text.repeat(2)])
+    expect(() => cache.update("key", change)).toThrow(StoreFullError);
+  expect(cache.get("key") === "a".repeat(1_200_000)).toBe(true);
 });
 
 test("with other processes, no update is lost, and none undoes `expire`", async () => {

@@ -1,6 +1,7 @@
 import { afterAll, expect, test } from "bun:test";
 import { rmSync } from "node:fs";
-import { createStorage, prefixStorage } from "unstorage";
+import { createStorage, prefixStorage, type Storage } from "unstorage";
+import { Cache } from "../../src/cache/index.ts";
 import { Store } from "../../src/index.ts";
 import defaultDriver, { plasmidDriver } from "../../src/unstorage/index.ts";
 import { directory, freshName } from "../cache/caches.ts";
@@ -55,6 +56,9 @@ test("a ttl is seconds per call, milliseconds in the options, or a duration stri
     ["1m", 3600, 3_600_000],
     ["1m", "3600", 3_600_000],
     [undefined, "1h", 3_600_000],
+    ["60", "", 60_000],
+    [0, null, Infinity],
+    ["0", "0", Infinity],
   ] as const) {
     const driver = plasmidDriver({ name: freshName(), capacity: "4MiB", directory, ttl: inOptions });
     const storage = createStorage({ driver });
@@ -80,4 +84,42 @@ test("the default export, configured as by Nitro, opens its cache on first use",
   const exists = () => Store.list({ directory }).includes(`cache/${name}`);
   expect([exists(), driver.hasItem("item"), exists()]).toEqual([false, false, true]);
   driver.dispose();
+});
+
+test("an item that does not fit is refused, and its old value is not served", async () => {
+  const storage = createStorage({ driver: plasmidDriver({ name: freshName(), capacity: "1MiB", directory }) });
+  await storage.setItem("page", "old");
+  await expect(storage.setItem("page", "x".repeat(2 << 20))).rejects.toMatchObject({ code: "ERR_PLASMID_STORE_FULL" });
+  expect(await storage.getItem("page")).toBeNull();
+  await storage.dispose();
+});
+
+/** Each method, with its result in an empty cache. */
+const CALLS: Record<string, [call: (storage: Storage) => unknown, result: unknown]> = {
+  hasItem: [storage => storage.hasItem("old"), false],
+  getItem: [storage => storage.getItem("old"), null],
+  getItemRaw: [storage => storage.getItemRaw("old"), null],
+  setItem: [storage => storage.setItem("old", 2), undefined],
+  setItemRaw: [storage => storage.setItemRaw("old", new Uint8Array(1)), undefined],
+  removeItem: [storage => storage.removeItem("old"), undefined],
+  getKeys: [storage => storage.getKeys(), []],
+  clear: [storage => storage.clear(), undefined],
+  getInstance: [storage => storage.getMount().driver.getInstance!().get("old"), undefined],
+  dispose: [storage => storage.dispose(), undefined],
+};
+
+test.each(Object.keys(CALLS))("%s works after the cache was destroyed", async method => {
+  const [call, result] = CALLS[method]!;
+  const name = freshName();
+  const storage = createStorage({ driver: plasmidDriver({ name, capacity: "4MiB", directory }) });
+  await storage.setItem("old", 1);
+  // Repeated reads are served from this thread's decoded values.
+  for (let i = 0; i < 100; i++) await storage.getItem("old");
+  Cache.destroy(name, { directory });
+  expect(await call(storage)).toEqual(result);
+  await storage.setItem("new", "value");
+  using cache = Cache.open(name, { directory });
+  expect(cache.get("new")).toBe("value");
+  await storage.dispose();
+  Cache.destroy(name, { directory });
 });

@@ -1,11 +1,12 @@
-import { checkChoice, checkOptionsStrict, showValue, throwPrivateConstructor } from "../base/arguments.ts";
+import { checkChoice, checkOptions, checkString, showValue, throwPrivateConstructor } from "../base/arguments.ts";
 import { isThenable, race } from "../base/async/race.ts";
 import { attempt } from "../base/attempt.ts";
 import { InvalidArgumentError, LockTimeoutError } from "../base/errors.ts";
 import { LOCATION, STORE_OF_CACHE } from "../base/identity.ts";
 import type { OptionNames } from "../base/option-names.ts";
 import { parseSize } from "../base/units/size.ts";
-import { decode, encode } from "../codec/index.ts";
+import { decode, Encoder } from "../codec/index.ts";
+import { deepFreeze } from "../codec/registry/freeze.ts";
 import { DecodedViews } from "../codec/tables/decoded-views.ts";
 import { builtObjects } from "../codec/types/custom.ts";
 import type { ObjectRef } from "../object/ref.ts";
@@ -21,7 +22,6 @@ import { DecodedEntries, entryOf } from "./decoded.ts";
 import { Entries, storeNameOf } from "./entries.ts";
 import { type Entry, NO_SLOTS } from "./entry.ts";
 import type { ComputeRequest, Outcome } from "./flights.ts";
-import { deepFreeze } from "./freeze.ts";
 import { EntryNames, isHashed } from "./names.ts";
 import {
   type CacheOptions,
@@ -58,16 +58,20 @@ export interface CachedEntry<T> {
   readonly remainingTtl: number;
 }
 
+/**
+ * A function that always throws says nothing about the value, which another caller may have stored. With `unknown`, the
+ * result of a generic function would not be assignable to its type parameter.
+ */
+// biome-ignore lint/suspicious/noExplicitAny: see above
+type IfNever<V> = [V] extends [never] ? any : never;
+
 // It tests the cache instead of its type argument, because a condition on that would make `Cache` invariant.
-// The tuple lets a test double return a plain `T`: while `C` is generic, a condition accepts nothing, but an element does.
 /** What the function `F` computes, if the cache `C` has no type argument. Otherwise `unknown`. */
-export type InferredValue<C, F> = ([C, F] extends [{ get(key: string): infer T }, (...args: never) => infer R]
+export type InferredValue<C, F> = [C, F] extends [{ get(key: string): infer T }, (...args: never) => infer R]
   ? unknown extends T
-    ? [Awaited<R>] extends [never]
-      ? [unknown]
-      : [Awaited<R>]
-    : [unknown]
-  : [unknown])[0];
+    ? Awaited<R> | IfNever<Awaited<R>>
+    : unknown
+  : unknown;
 
 /**
  * A cache that all processes and Workers of this user share. A missing value is computed once for all callers.
@@ -127,12 +131,8 @@ export class Cache<T = unknown> implements Disposable {
    * ```
    */
   static open<T = unknown>(name: string, options?: CacheOptions<T>): Cache<T> {
-    checkOptionsStrict(options, '{ capacity: "256MiB", ttl: "1m" }', OPEN_OPTION_NAMES);
+    checkOptions(options, '{ capacity: "256MiB", ttl: "1m" }', OPEN_OPTION_NAMES);
     const settings = options ?? {};
-    for (const option of ["tags", "signal"] as const) {
-      if ((settings as GetOrSetOptions)[option] === undefined) continue;
-      OPEN_OPTION_NAMES.warnOnce(option, () => `Cache.open ignores the option "${option}". Pass it to each call.`);
-    }
     const { decoded = "fresh", decodedBytes = 32 * 2 ** 20 } = settings;
     checkChoice(decoded, "decoded", ["fresh", "shared"]);
     const times = durationsOf(settings);
@@ -155,7 +155,7 @@ export class Cache<T = unknown> implements Disposable {
    * ```
    */
   static destroy(name: string, options?: { directory?: string }): void {
-    checkOptionsStrict(options, '{ directory: "/run/team" }', DESTROY_OPTION_NAMES);
+    checkOptions(options, '{ directory: "/run/team" }', DESTROY_OPTION_NAMES);
     Store.destroy(storeNameOf(name), { directory: options?.directory });
   }
 
@@ -218,13 +218,14 @@ export class Cache<T = unknown> implements Disposable {
   /**
    * Atomically replaces a value with the result of `change`, and returns that. `change` gets the value if it is fresh,
    * and otherwise undefined. It runs again if the value changes or expires meanwhile. A fresh value keeps its expiry,
-   * `grace` and tags, unless options replace them. If there is no space, the key is left without a value.
+   * `grace` and tags, unless options replace them.
    *
-   * @throws the error of `change`; as `set`; TimedOutError as for `store.update`.
+   * @throws as `set` and `store.update`, also if there is no space for the new value; DecodeError if this process
+   * cannot decode the old one. The value is then unchanged.
    * @example `cache.update("/users", (page = "") => page + "<li>Ada</li>");`
    */
   update(key: string, change: (old: T | undefined) => T, options?: SetOptions<T>): T {
-    checkUpdate(change, options, this.#entries.store.name);
+    checkUpdate(change, this.#entries.store.name);
     const times = this.#timesOf(options, UPDATE_OPTION_NAMES);
     const name = this.#names.of(key);
     const tagSlots = this.#slotsOf(name, options);
@@ -241,8 +242,7 @@ export class Cache<T = unknown> implements Disposable {
    * @example `const page = await cache.getOrSet("/groups", async ({ signal }) => render(), { ttl: "30s" });`
    */
   getOrSet<F, C>(
-    // biome-ignore lint/suspicious/noExplicitAny: a test double's method may read any member of its `this`
-    this: [C] extends [Cache<any> & Record<string, any>] ? C : any,
+    this: C,
     key: string,
     compute: ((context: ComputeContext<T>) => T | Promise<T>) & F,
     options?: GetOrSetOptions<T & NoInfer<InferredValue<C, F>>>,
@@ -332,9 +332,7 @@ export class Cache<T = unknown> implements Disposable {
    * @example `for (const key of cache.keys("/")) console.log(key);`
    */
   keys(prefix = ""): Generator<string, void> {
-    if (typeof prefix !== "string") {
-      throw new InvalidArgumentError(`the prefix is ${showValue(prefix)}`, {}, "pass a string");
-    }
+    checkString(prefix, "the prefix");
     return this.#keys(prefix);
   }
 
@@ -395,7 +393,7 @@ export class Cache<T = unknown> implements Disposable {
   }
 
   #timesOf(options: GetOrSetOptions<T> | undefined, names: OptionNames = GET_OR_SET_OPTION_NAMES): Durations {
-    checkOptionsStrict(options, '{ ttl: "30s" }', names);
+    checkOptions(options, '{ ttl: "30s" }', names);
     return durationsOf(options, this.#times);
   }
 
@@ -422,7 +420,7 @@ export class Cache<T = unknown> implements Disposable {
     if (found !== undefined) decoded.delete(prefix, key);
     const ref = decoded.shouldCache() ? objects.find(name) : undefined;
     const built = builtObjects();
-    const views = decoded.isShared ? new DecodedViews() : undefined;
+    const views = decoded.isShared ? new DecodedViews(true) : undefined;
     const entry = ref && this.#entries.read(name, key, this.#levels, ref, views);
     const hasBuilt = builtObjects() !== built;
     if (entry !== undefined && !decoded.isShared && hasBuilt) return entry;
@@ -475,16 +473,20 @@ export class Cache<T = unknown> implements Disposable {
       const result = until(work, signal, store.name);
       return isFirst ? result : countAsWait(result);
     };
+    let isWaiting = true;
+    // Every caller takes its copy before the first one resumes, which may then modify the computed value.
+    const own = wait.result.then(value => (isWaiting ? this.#ownValue(key, value, isFirst, flight.job) : undefined));
     try {
       if (stale === undefined) {
         counters.count(Stat.MISSES);
-        return this.#ownValue(key, await waitFor(wait.result), isFirst, flight.job);
+        return (await waitFor(own)) as T;
       }
-      const outcome = await waitFor(within(wait.result, times.timeout));
-      if (outcome !== undefined) return this.#ownValue(key, outcome.value, isFirst, flight.job);
+      const outcome = await waitFor(within(own, times.timeout));
+      if (outcome !== undefined) return outcome.value as T;
       counters.count(Stat.STALE);
       return stale.value as T;
     } finally {
+      isWaiting = false;
       wait.end();
       flights.leave(flight, stale !== undefined);
     }
@@ -503,6 +505,12 @@ export class Cache<T = unknown> implements Disposable {
     return (this.#decoded.isShared && copy !== value ? deepFreeze(copy) : copy) as T;
   }
 
+  /** Returns an independent value of an entry. Reading it again avoids copying its large arrays. */
+  #readAgain(key: string, { createdAt, value }: Entry): unknown {
+    const stored = this.#read(key);
+    return stored?.createdAt === createdAt ? stored.value : copyOf(value);
+  }
+
   #job(
     name: string,
     key: string,
@@ -519,7 +527,8 @@ export class Cache<T = unknown> implements Disposable {
     /** The object that holds the value, if another thread computed it. */
     let foundRef: ObjectRef | undefined;
     // Give `compute` its own copy of the stale value, because the caller may get that value too and mutate it.
-    const old = !this.#decoded.isShared && typeof stale?.value === "object" ? copyOf(stale.value) : stale?.value;
+    const old =
+      !this.#decoded.isShared && typeof stale?.value === "object" ? this.#readAgain(key, stale) : stale?.value;
     const job: ComputeRequest = {
       id: ++jobCount,
       name,
@@ -565,7 +574,7 @@ export class Cache<T = unknown> implements Disposable {
         }
         if (typeof value !== "object" || value === null) return value;
         lastReturnedBy.set(memoryOf(value), job.id);
-        if (job.createdAt === undefined && (hasOthers() || this.#decoded.isShared)) job.copy = copyOf(value, false);
+        if (job.createdAt === undefined && (hasOthers() || this.#decoded.isShared)) job.copy = copyOf(value);
         return value;
       },
     };
@@ -585,11 +594,11 @@ function memoryOf(value: object): object {
 }
 
 /** Deep-copies a value through the codec. */
-function copyOf(value: unknown, sharesArrays = true): unknown {
-  const buffers: Uint8Array[] | undefined = sharesArrays ? [] : undefined;
-  const options = { buffers, automaticNames: true };
-  // A value that contains an ObjectRef can't be encoded outside a store.
-  return attempt(() => decode(encode(value, options), options)) ?? value;
+function copyOf(value: unknown): unknown {
+  const encoder = new Encoder({ acceptReferences: true, automaticNames: true, bufferThreshold: Infinity });
+  const copy = () => decode(encoder.encode(value), { references: encoder.references, automaticNames: true });
+  // A value that was not stored may be one that can't be encoded.
+  return attempt(copy) ?? value;
 }
 
 /** Returns undefined if `result` rejects or takes over `timeoutMs`. With 0, waits for one event loop iteration. */

@@ -1,9 +1,9 @@
+import { deepFreeze } from "../codec/registry/freeze.ts";
 import { recordForeignObjects } from "../codec/types/custom.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import type { SharedArrays } from "../object/shared-arrays.ts";
 import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import type { Entry } from "./entry.ts";
-import { deepFreeze } from "./freeze.ts";
 import { Template } from "./template.ts";
 
 /** Estimated bookkeeping overhead per decoded entry. */

@@ -1,5 +1,6 @@
 import { showValue } from "../base/arguments.ts";
 import { StoreError } from "../base/errors.ts";
+import { warn } from "../base/warnings.ts";
 import { losslessError, withAllClasses } from "../codec/encodable-error.ts";
 import { EncodeError } from "../codec/wire/errors.ts";
 import { now } from "../runtime/time/clock.ts";
@@ -97,6 +98,6 @@ export class Failures {
     this.#nextWarningAt = now() + REFRESH_WARNING_INTERVAL_MS;
     const what = `Refreshing ${showValue(key)} in the cache ${showValue(this.#cache)} failed, so callers get the old value`;
     const reason = Error.isError(error) ? Error.prototype.toString.call(error) : showValue(error);
-    process.emitWarning(`${what}: ${reason}. stats().total.errors counts all failures.`, "PlasmidWarning");
+    warn("PLASMID_REFRESH_FAILED", `${what}: ${reason}. stats().total.errors counts all failures.`);
   }
 }

@@ -225,12 +225,7 @@ export class Flights {
     // If the claim table is full, compute without a claim. Another thread may then duplicate the work.
     if (claim !== undefined || hasArrived() || this.#claims.isFull) return claim;
     job.onWait();
-    return this.#claims.acquire(
-      request,
-      { signal, timeoutMs: job.hardTimeout },
-      () => this.#timeoutError(),
-      hasArrived,
-    );
+    return this.#claims.acquire(request, { signal, timeout: job.hardTimeout }, () => this.#timeoutError(), hasArrived);
   }
 
   async #compute(flight: Flight): Promise<unknown> {

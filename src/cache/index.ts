@@ -6,4 +6,4 @@
 export type { Duration } from "../base/units/duration.ts";
 export { Cache, type CachedEntry, type InferredValue } from "./cache.ts";
 export type { CacheOptions, ComputeContext, GetOrSetOptions, Jitter, SetOptions, TtlFunction } from "./options.ts";
-export type { CacheCounters, CacheFigures, CacheStats } from "./stats.ts";
+export type { CacheCounters, CacheStats } from "./stats.ts";

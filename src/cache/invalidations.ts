@@ -194,7 +194,7 @@ export class Invalidations {
     const [filter, sequence] = [this.deleted, Atomics.add(this.#words, NUMBER, 1n) + 1n];
     if (filter === undefined) return sequence;
     if (name !== undefined) for (const bit of bitsOf(filter, name)) Atomics.or(filter, bit >>> 5, 1 << bit);
-    // Release 0.5 does not count, nor does a process that dies here, so COMPLETE never passes their deletions.
+    // A process that dies here does not count, so COMPLETE never passes its deletion.
     const count = Atomics.add(filter, Filter.COUNT, 1) + 1;
     if (count === Number(Atomics.load(this.#words, NUMBER))) Atomics.store(filter, Filter.COMPLETE, count);
     return sequence;

@@ -59,6 +59,8 @@ export interface CacheOptions<T = unknown>
   capacity?: Size;
   /** The maximum number of entries, as for `Store.open`. Raise it for small values. Default: capacity / 256. */
   maxObjects?: number;
+  /** The maximum number of processes that have the cache open. Default: as for `Store.open`. */
+  maxClients?: number;
   /** The directory of the store. Default: as for `Store.open`. */
   directory?: string;
   /**
@@ -102,18 +104,29 @@ export const GET_OR_SET_OPTION_NAMES = SET_OPTION_NAMES.extend<GetOrSetOptions>(
 
 export const DESTROY_OPTION_NAMES = new OptionNames<{ directory?: string }>("Cache.destroy", { directory: 1 });
 
-export const OPEN_OPTION_NAMES = GET_OR_SET_OPTION_NAMES.extend<CacheOptions & GetOrSetOptions>("Cache.open", {
-  capacity: 1,
-  maxObjects: 1,
-  directory: 1,
-  lifetime: 1,
-  gc: 1,
-  decoded: 1,
-  decodedBytes: 1,
-  resolve: 1,
-  imports: 1,
-  unknown: 1,
-});
+export const OPEN_OPTION_NAMES = new OptionNames<CacheOptions>(
+  "Cache.open",
+  {
+    ttl: 1,
+    grace: 1,
+    jitter: 1,
+    timeout: 1,
+    hardTimeout: 1,
+    errorTtl: 1,
+    capacity: 1,
+    maxObjects: 1,
+    maxClients: 1,
+    directory: 1,
+    lifetime: 1,
+    gc: 1,
+    decoded: 1,
+    decodedBytes: 1,
+    resolve: 1,
+    imports: 1,
+    unknown: 1,
+  },
+  { tags: "Pass it to each call.", signal: "Pass it to each call." },
+);
 
 /** The cache's time settings, parsed. All but `jitter` are in milliseconds. */
 export interface Durations {

@@ -45,9 +45,6 @@ export interface CacheCounters {
   errors: number;
 }
 
-/** @deprecated Use `CacheCounters`. */
-export type CacheFigures = CacheCounters;
-
 /** The statistics of a cache. */
 export interface CacheStats {
   /** Totals since the cache was created, including processes that have exited. */

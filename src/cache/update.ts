@@ -1,14 +1,12 @@
-import { callChange, readForUpdate } from "../codec/automatic/updating.ts";
-import { isFull } from "../native/failure.ts";
 import { valuesOf } from "../store/access.ts";
 import type { Version } from "../store/read/resolver.ts";
 import type { Store } from "../store/store.ts";
 import { UPDATE_RETRY_MS } from "../store/timeouts.ts";
 import type { Turn } from "../store/update/turn.ts";
-import { checkResult, warnNoResult } from "../store/update/update-options.ts";
+import { checkDefined, checkResult } from "../store/update/update-options.ts";
 import type { Updated } from "../store/update/updater.ts";
 import { type Entries, withValuePath } from "./entries.ts";
-import { type Entry, packEntry } from "./entry.ts";
+import { type Entry, packEntry, unpackEntry } from "./entry.ts";
 import { Undecoded } from "./entry-decoder.ts";
 import { isHashed } from "./names.ts";
 import { type Durations, type SetOptions, ttlOf } from "./options.ts";
@@ -34,39 +32,35 @@ export function updateEntry(entries: Entries, update: EntryUpdate): unknown {
     turn.wait();
     // Read the sequence number first, so that any later deletion has a greater one.
     const { sequence } = invalidations;
-    const version = readForUpdate(() => entries.versionOf(name));
+    const version = entries.versionOf(name);
+    // A read may miss a value that it cannot decode, but an update would replace it for the processes that can.
+    const stored = unpackEntry(version.value);
+    if (stored?.value instanceof Undecoded && stored.value.error !== undefined && isFresh(stored))
+      throw withValuePath(stored.value.error);
     const found = entries.validEntry(version.value, name, key, levels);
     const old = found?.isFresh ? found : undefined;
-    const value = checkResult(callChange(change, old?.value), store.name, "await what it needs before the update");
-    if (value === undefined && old?.value !== undefined) warnNoResult(change, key, store.name);
+    const value = checkResult(change(old?.value as never), store.name, "await what it needs before the update");
+    checkDefined(value, key, store.name);
     if ((old !== undefined && !isFresh(old)) || !turn.mayPut()) continue;
     const { packed, lifeMs } = successorOf(entries, update, old, value, sequence);
-    let stored = lifeMs > 0 ? put(store, name, packed, version, turn) : "not stored";
-    // As in `set`, the old value must not remain. Freeing it may also make room for the new one.
-    if (stored === "not stored" && version.ref !== undefined) {
-      if (!store.free(version.ref)) continue;
-      if (lifeMs > 0) stored = put(store, name, packed, { ref: undefined }, turn);
+    // As in `set`, the old value must not remain if the new one expires at once.
+    if (lifeMs <= 0) {
+      if (version.ref === undefined || store.free(version.ref)) return value;
+      continue;
     }
-    if (stored === "not stored") return value;
-    if (stored === undefined) continue;
-    entries.objects.expire(stored.ref, lifeMs);
-    const copy = (stored.value as unknown[])[0];
+    const updated = put(store, name, packed, version, turn);
+    if (updated === undefined) continue;
+    entries.objects.expire(updated.ref, lifeMs);
+    const copy = (updated.value as unknown[])[0];
     return copy instanceof Undecoded ? value : copy;
   }
 }
 
 /** Stores the entry if the name is still bound to version `old`. Otherwise returns undefined. */
-function put(
-  store: Store,
-  name: string,
-  packed: unknown[],
-  old: Version,
-  turn: Turn,
-): Updated | "not stored" | undefined {
+function put(store: Store, name: string, packed: unknown[], old: Version, turn: Turn): Updated | undefined {
   try {
-    return valuesOf(store).updater.put(packed, old, { name, replace: true }, turn);
+    return valuesOf(store).updater.put(packed, old, { name, replace: true, pin: false }, turn);
   } catch (error) {
-    if (isFull(error)) return "not stored";
     throw withValuePath(error);
   }
 }

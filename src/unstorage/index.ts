@@ -4,10 +4,11 @@
  * @module
  */
 
-import { checkOptionsStrict, showValue, warnOnce } from "../base/arguments.ts";
-import { InvalidArgumentError } from "../base/errors.ts";
-import { tryParseDuration } from "../base/units/duration.ts";
-import { Cache, type CacheOptions } from "../cache/index.ts";
+import { checkOptions, checkString, showValue } from "../base/arguments.ts";
+import { StoreFullError } from "../base/errors.ts";
+import { ReopeningCache, setFor, ttlIn, withTtlIn } from "../cache/adapter.ts";
+import { storeNameOf } from "../cache/entries.ts";
+import type { Cache, CacheOptions } from "../cache/index.ts";
 import { OPEN_OPTION_NAMES } from "../cache/options.ts";
 
 /** The options of `plasmidDriver`: the name of the cache, and its settings. */
@@ -28,8 +29,8 @@ const OPTION_NAMES = OPEN_OPTION_NAMES.extend<PlasmidDriverOptions>("plasmidDriv
  * `driver: "plasmid-store/unstorage"`.
  *
  * A numeric `ttl` is in milliseconds in `options`, as for `Cache.open`, but in seconds in `setItem`, as everywhere in
- * unstorage. A string such as `"30s"` means the same in both. In `setItem`, 0 selects the cache's ttl, and a negative
- * number removes the item.
+ * unstorage. A string means the same in both: `"30"` is `"30s"`. 0 counts as not set, and in `setItem` a negative
+ * number removes the item. The driver opens its cache again after that was destroyed or disposed.
  *
  * @example
  * ```ts
@@ -42,52 +43,41 @@ const OPTION_NAMES = OPEN_OPTION_NAMES.extend<PlasmidDriverOptions>("plasmidDriv
  * ```
  */
 export function plasmidDriver(options: PlasmidDriverOptions) {
-  checkOptionsStrict(options, '{ name: "pages" }', OPTION_NAMES);
+  checkOptions(options, '{ name: "pages" }', OPTION_NAMES);
   const { name, driver, ...settings } = options ?? {};
-  let opened: Cache | undefined;
-  const cache = (): Cache => (opened ??= Cache.open(name, OPEN_OPTION_NAMES.pick(settings)));
+  if (driver !== undefined) checkString(driver, "driver");
+  const shared = new ReopeningCache(name, withTtlIn("seconds", settings));
   // Nitro also creates the drivers of its configuration during the build, which must not leave a cache behind.
-  if (driver === undefined) cache();
+  if (driver === undefined) shared.current();
   const set = (key: string, value: unknown, setOptions?: { ttl?: number | string }): void => {
-    const ttl = ttlOf(setOptions?.ttl);
-    if (ttl !== undefined && ttl < 0) return void cache().delete(key);
-    if (cache().set(key, value, ttl ? { ttl } : undefined)) return;
-    // unstorage has no way to report a rejected write to the caller.
-    const what = `The cache ${showValue(name)} has no space for ${showValue(key)}, so that key has no value`;
-    warnOnce(`unstorage ${name}`, () => `${what}. Raise its capacity.`);
+    if (shared.use(cache => setFor(cache, key, value, ttlIn("seconds", setOptions?.ttl)))) return;
+    // `setItem` has no result with which to say so.
+    throw new StoreFullError(`the store has no space for ${showValue(key)}, so that key has no value`, {
+      store: storeNameOf(name),
+    });
   };
-  const get = (key: string) => (cache().get(key) ?? null) as string | number | boolean | object | null;
+  const get = (key: string) => shared.use(cache => cache.get(key) ?? null) as string | number | boolean | object | null;
   return {
     name: "plasmid",
     options,
-    getInstance: cache,
-    hasItem: (key: string): boolean => cache().has(key),
+    getInstance: (): Cache => shared.current(),
+    hasItem: (key: string): boolean => shared.use(cache => cache.has(key)),
     getItem: get,
     getItemRaw: get,
     setItem: set,
     setItemRaw: set,
     removeItem(key: string): void {
-      cache().delete(key);
+      shared.use(cache => cache.delete(key));
     },
-    getKeys: (base = ""): string[] => [...cache().keys(base)],
+    getKeys: (base = ""): string[] => shared.use(cache => [...cache.keys(base)]),
     clear(base = ""): void {
-      if (base === "") cache().clear();
-      else for (const key of cache().keys(base)) cache().delete(key);
+      shared.use(cache => {
+        if (base === "") cache.clear();
+        else for (const key of cache.keys(base)) cache.delete(key);
+      });
     },
-    dispose(): void {
-      opened?.close();
-    },
+    dispose: (): void => shared.close(),
   };
 }
 
 export default plasmidDriver;
-
-/** Converts the ttl of a call to milliseconds. unstorage counts in seconds, and 0 means none. */
-function ttlOf(ttl: number | string | undefined): number | undefined {
-  if (!ttl) return undefined;
-  const seconds = Number(ttl);
-  if (!Number.isNaN(seconds)) return seconds * 1000;
-  const ms = tryParseDuration(ttl);
-  if (ms !== undefined) return ms;
-  throw new InvalidArgumentError(`ttl is ${showValue(ttl)}`, {}, 'use seconds, or a string like "30s" or "5m"');
-}
