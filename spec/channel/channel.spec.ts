@@ -23,6 +23,7 @@ import {
 } from "../../src/index.ts";
 import { cleanUpAfterEach, freshStore, sameStore } from "../store/fresh.ts";
 import { removeFoldersAfterEach, spillFolder } from "../store/spill-folder.ts";
+import { putFiller } from "../support/filler.ts";
 import { HANG_MS } from "../support/until.ts";
 import { endlessBackoff } from "./clock.ts";
 
@@ -67,7 +68,7 @@ test("a message keeps the objects that it refers to alive", async () => {
   using channel = Channel.open<{ ref: ObjectRef<string> }>(store, "refs");
   await channel.send({ ref: store.put("kept") });
   Bun.gc(true);
-  for (let i = 0; i < 20; i++) store.put(new Uint8Array(1 << 20));
+  for (let i = 0; i < 20; i++) putFiller(store, new Uint8Array(1 << 20));
   const [message] = await take(channel, 1);
   expect(await store.get(message!.ref)).toBe("kept");
 });
@@ -553,7 +554,7 @@ test("a loop ends at a message that it cannot decode", async () => {
   unregister("Stranger");
   await expect(take(channel, 3)).rejects.toThrow(DecodeError);
   await Bun.sleep(1);
-  expect([channel.receivers, channel.length]).toEqual([0, 3]);
+  expect([channel.receivers, channel.length]).toEqual([0, 2]);
   const [job] = await take(channel.leased(), 1);
   expect(() => job!.value).toThrow(DecodeError);
 });

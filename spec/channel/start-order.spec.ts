@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { Channel, ChannelEndedError, ChannelFullError, ChannelOptionsError } from "../../src/channel/index.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore } from "../store/fresh.ts";
 import { type Body, startProcess } from "../store/process.ts";
-import { notAdopted } from "../store/warnings.ts";
 
 cleanUpAfterEach();
 
@@ -93,14 +92,20 @@ test("messages that were sent before a channel adopted fanout go to the first re
   expect(await received).toEqual([[1, 2, 3], [3]]);
 });
 
-test("options that a channel cannot adopt cause one warning", async () => {
-  const store = freshStore({ capacity: "1MiB" });
+test.each([
+  [{ capacity: 65_536 }, "the capacity 1024, not 65536"],
+  [{ mode: "fanout" }, "the mode queue, not fanout"],
+  [{ capacity: 2000, mode: "fanout" }, "the mode queue, not fanout"],
+  [{ capacity: 5, mode: "fanout" }, "the mode queue, not fanout"],
+] as const)("a channel that cannot adopt %j refuses it, and adopts nothing else", async (options, text) => {
+  const store = freshStore({ capacity: "1MiB", fullTimeout: 0 });
   using first = Channel.open<number>(store, "jobs");
   await first.send(1, { delay: "1h" });
-  const open = () => Channel.open(store, "jobs", { capacity: 65_536, mode: "fanout" }).close();
-  const [, warnings] = await notAdopted(() => [open(), open()]);
-  expect(warnings).toEqual([expect.stringContaining("capacity is 1024, not 65536; mode is queue, not fanout")]);
-  expect(first.delayed).toBe(1);
+  const open = () => Channel.open(store, "jobs", { ...options, overflow: "drop-oldest" });
+  expect(open).toThrow(ChannelOptionsError);
+  expect(open).toThrow(text);
+  expect(first.info()).toMatchObject({ capacity: 1024, mode: "queue", overflow: "wait", delayed: 1 });
+  Channel.open(store, "jobs", { capacity: 7, mode: "queue", overflow: "error" }).close();
   store.check();
 });
 

@@ -129,3 +129,20 @@ test("stop reports bad arguments, and the error of the loop", async () => {
   await expect(consumer.stop({ timeout: "1h" })).rejects.toThrow(AbortedError);
   await expect(channel.each(1 as never).stop()).rejects.toThrow(InvalidArgumentError);
 });
+
+test.each([{}, { maxAttempts: 1 }])("closing a channel lets the running jobs finish, once: %j", async options => {
+  const store = freshStore();
+  const channel = Channel.open<number>(store, "jobs");
+  await channel.sendMany([1, 2, 3]);
+  const { jobs, work, open } = gatedWork();
+  const consumer = channel.each(work, { concurrency: 2, ...options });
+  await until(() => jobs.length === 2);
+  channel.close();
+  using other = Channel.open<number>(store, "jobs");
+  expect([channel.closed, other.info()]).toMatchObject([true, { running: 2, ready: 1 }]);
+  open();
+  await consumer;
+  expect([await rest(other), other.dropped]).toEqual([[[3, 1]], 0]);
+  other.close();
+  expect(store.objects().find(({ structure }) => structure?.name === "jobs")?.leases).toBe(0);
+});

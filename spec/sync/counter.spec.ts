@@ -4,6 +4,7 @@ import { Counter } from "../../src/sync/index.ts";
 import { cleanUpAfterEach, directory, freshStore, repetitions, sameStore } from "../store/fresh.ts";
 import { startWorker } from "../store/process.ts";
 import fc from "../support/fast-check.ts";
+import { putFiller } from "../support/filler.ts";
 import { scaled } from "../support/long.ts";
 
 cleanUpAfterEach();
@@ -77,7 +78,7 @@ test("a counter survives in a full store that no process has open, and restarts 
     new Counter(store, "hits").add(5);
   }
   const store = Store.open(name, { directory });
-  for (let i = 0; i < 100; i++) store.put(new Uint8Array(50_000));
+  for (let i = 0; i < 100; i++) putFiller(store, new Uint8Array(50_000));
   const hits = new Counter(store, "hits");
   expect(hits.value).toBe(5n);
   const { ref } = [...store.objects()].find(({ pinned }) => pinned.byName)!;

@@ -218,6 +218,14 @@ test("a lock is released when its store is closed, but not when its store is gar
   expect(Lock.tryAcquire(store, "for good")).toBeUndefined();
 });
 
+test("fencing tokens follow the Unix time, and not the uptime, so that they keep rising after a reboot", () => {
+  const msOf = (token: number) => Date.UTC(2025, 0) + (token * 256) / 1e6;
+  const before = Date.now();
+  using lock = Lock.tryAcquire(freshStore(), "migrate")!;
+  expect(msOf(lock.token)).toBeWithin(before - 1000, Date.now() + 1000);
+  expect(Number.isSafeInteger(lock.token)).toBe(true);
+});
+
 test("a freed lock is lost, and the next call creates another", async () => {
   const store = freshStore();
   const lock = await Lock.acquire(store, "old");

@@ -10,12 +10,16 @@ import { Actor } from "./actor.ts";
 cleanUpAfterEach();
 
 const PROCESSES = 3;
+/** As in claims.c: a waiter that ignores its wake-up for this long is skipped. */
+const WAKE_MS = 100;
 
 /** A process and its state in the model. */
 interface Party {
   actor: Actor;
   state: "idle" | "waits" | "owns";
   isStopped: boolean;
+  /** Whether it has been skipped, and may not have polled since. */
+  mayBeLate?: boolean;
   /** The next permit that it gets. */
   granted?: Promise<number | undefined>;
 }
@@ -58,6 +62,7 @@ class Run {
   }
 
   async does(who: number, act: Act): Promise<void> {
+    const since = performance.now();
     const party = this.#parties[who]!;
     if (act === "kill") {
       await party.actor.kill();
@@ -70,7 +75,7 @@ class Run {
     } else if (!party.isStopped) {
       await this.#use(party, act);
     }
-    await this.#settle();
+    await this.#settle(since);
   }
 
   end(): void {
@@ -95,6 +100,7 @@ class Run {
     } else if (state === "idle") {
       party.granted = actor.ask("acquire", this.#name).then(({ token }) => token);
       party.state = "waits";
+      party.mayBeLate = false;
       this.#waiters.push(party);
       // The next step must find this caller in the list.
       const isThere = ({ pid }: { pid: number }) => pid === actor.pid;
@@ -115,11 +121,17 @@ class Run {
   }
 
   /** Free permits go to the first waiters that are not stopped. */
-  async #settle(): Promise<void> {
+  async #settle(since: number): Promise<void> {
     while (this.#free > 0) {
-      const next = this.#waiters.find(({ isStopped }) => !isStopped);
-      if (next === undefined) break;
-      const token = await next.granted!;
+      for (const waiter of this.#waiters) waiter.mayBeLate ||= waiter.isStopped;
+      const running = this.#waiters.filter(({ isStopped }) => !isStopped);
+      if (running.length === 0) break;
+      const [next, token] = await Promise.race(running.map(async one => [one, await one.granted!] as const));
+      // Under load, a running waiter can miss its wake-up by `WAKE_MS`, and the core then skips it.
+      for (const skipped of running.slice(0, running.indexOf(next))) {
+        if (!skipped.mayBeLate) expect(performance.now() - since).toBeGreaterThan(WAKE_MS - 3);
+        skipped.mayBeLate = true;
+      }
       this.#waiters = this.#waiters.filter(waiter => waiter !== next);
       this.#owns(next, token!);
     }

@@ -1,12 +1,13 @@
 import { afterEach, beforeEach, expect, type Mock, spyOn, test } from "bun:test";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import type { Store } from "../../src/index.ts";
+import { type Store, StoreFullError } from "../../src/index.ts";
 import { RateLimiter } from "../../src/sync/index.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore } from "../store/fresh.ts";
 import { startProcess } from "../store/process.ts";
 import { removeFoldersAfterEach, spillFolder } from "../store/spill-folder.ts";
 import { FAKE_TIMERS } from "../support/fake-timers.ts";
+import { putFiller } from "../support/filler.ts";
 import { scaled } from "../support/long.ts";
 
 cleanUpAfterEach();
@@ -25,12 +26,21 @@ afterEach(() => warn.mockRestore());
 
 const warnings = () => warn.mock.calls.map(([text]) => String(text)).filter(text => text.includes("rate limiter"));
 
-/** Takes one use for each user. Returns how many had each number of uses left afterwards, or were refused. */
+function outcomeOf(limiter: RateLimiter, key: string): number | string {
+  try {
+    const { ok, remaining } = limiter.take(key);
+    return ok ? remaining : "refused";
+  } catch (error) {
+    if (error instanceof StoreFullError) return "undecided";
+    throw error;
+  }
+}
+
+/** Takes one use for each user. Returns how many had each number of uses left afterwards, were refused, or threw. */
 function takeAll(limiter: RateLimiter, users: number, prefix = "user"): Record<string, number> {
   const outcomes: Record<string, number> = {};
   for (let user = 0; user < users; user++) {
-    const { ok, remaining } = limiter.take(`${prefix} ${user}`);
-    const outcome = ok ? remaining : "refused";
+    const outcome = outcomeOf(limiter, `${prefix} ${user}`);
     outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
   }
   return outcomes;
@@ -78,16 +88,26 @@ test("a crowded limiter warns once, reports the crowding to all its users, and r
   const other = new RateLimiter(sameStore(store), "api", options);
   other.take("one more");
   expect(warnings()).toEqual([expect.stringMatching(/"api" of store .* is crowded.*keys \(now 1000\)/)]);
-  const { overflows, crowded, bytes } = other.stats();
-  expect(overflows).toBe(crowded);
-  expect([refused! > 0, crowded >= refused!, bytes < 400 * 1000]).toEqual([true, true, true]);
+  const { overflows, bytes } = other.stats();
+  expect([refused! > 0, overflows >= refused!, bytes < 400 * 1000]).toEqual([true, true, true]);
   timers.advance(HOUR);
-  expect([takeAll(limiter, 1000), limiter.stats().overflows]).toEqual([{ 4: 1000 }, crowded]);
+  expect([takeAll(limiter, 1000), limiter.stats().overflows]).toEqual([{ 4: 1000 }, overflows]);
 });
 
-test("a `keys` option that is too large for the store causes a warning at construction", () => {
-  new RateLimiter(freshStore(), "api", { ...OPTIONS, keys: 10_000_000 });
-  expect(warnings()).toEqual([expect.stringContaining("for 10000000 keys, but the capacity is 16")]);
+test("a `keys` option that is too large for the store causes no warning while the keys fit", () => {
+  const limiter = new RateLimiter(freshStore(), "api", { ...OPTIONS, keys: 10_000_000 });
+  expect([takeAll(limiter, 100), warnings()]).toEqual([{ 4: 100 }, []]);
+});
+
+test("a limiter without `keys` that has no room throws rather than reject a key early, and recovers", () => {
+  const limiter = new RateLimiter(freshStore({ capacity: "4MiB" }), "api", { limit: 2, window: HOUR });
+  using timers = FAKE_TIMERS["bun:test"]!();
+  const outcomes = [1, 2].map(() => takeAll(limiter, 70_000));
+  expect(outcomes.map(({ refused }) => refused)).toEqual([undefined, undefined]);
+  expect(outcomes[1]!.undecided).toBeGreaterThan(0);
+  expect(() => Array.from({ length: 100 }, (_, i) => limiter.peek(`new ${i}`))).toThrow("cannot decide");
+  timers.advance(1.2 * HOUR);
+  expect([1, 2, 3].map(() => takeAll(limiter, 100))).toEqual([{ 1: 100 }, { 0: 100 }, { refused: 100 }]);
 });
 
 test("a limiter in a small store leaves room for other objects, and still enforces its limit", () => {
@@ -97,7 +117,8 @@ test("a limiter in a small store leaves room for other objects, and still enforc
   for (let user = 0; user < 100; user++) limiter.take(`heavy ${user}`, 5);
   expect(takeAll(limiter, 80_000)[4]).toBeWithin(25_000, 80_000);
   expect(warnings()).toEqual([expect.stringContaining("Raise the store's capacity")]);
-  expect([limiter.stats().overflows > 0, takeAll(limiter, 100, "heavy")]).toEqual([true, { refused: 100 }]);
+  const { refused = 0, undecided = 0 } = takeAll(limiter, 100, "heavy");
+  expect([limiter.stats().overflows > 0, refused + undecided]).toEqual([true, 100]);
   for (let i = 0; i < 40; i++) store.put(new Uint8Array(8000), { pin: true });
   expect(store.find("pinned")).toBeDefined();
   store.check();
@@ -114,7 +135,7 @@ test("a limiter leaves room in the quota of its process", () => {
 test("a limiter grows at the expense of evictable objects", () => {
   const store = freshStore({ capacity: "8MiB" });
   const limiter = new RateLimiter(store, "api", OPTIONS);
-  for (let i = 0; i < 1000; i++) store.put(new Uint8Array(8000))[Symbol.dispose]();
+  for (let i = 0; i < 1000; i++) putFiller(store, new Uint8Array(8000));
   expect([takeAll(limiter, 40_000), warnings()]).toEqual([{ 4: 40_000 }, []]);
 });
 
@@ -134,7 +155,7 @@ test("memory is released when keys expire", () => {
   expect(takeAll(limiter, 10_000, "regular")).toEqual({ 2: 10_000 });
   timers.advance(HOUR);
   limiter.take("last");
-  expect([store.stats().used, limiter.stats()]).toEqual([used, { bytes: TABLE_BYTES, overflows: 0, crowded: 0 }]);
+  expect([store.stats().used, limiter.stats()]).toEqual([used, { bytes: TABLE_BYTES, overflows: 0 }]);
 });
 
 test.each([16, 1000, 8192, 100_000])("a limiter without `keys` shares counts with `keys: %d`, in any order", keys => {
@@ -170,7 +191,8 @@ test("no key exceeds its limit after the limiter's shards have been freed", () =
   const shards = shardsOf(store);
   expect(shards.length).toBeGreaterThan(400);
   for (const { ref } of shards) store.free(store.parse(ref));
-  expect(takeAll(limiter, 30_000)).toEqual({ refused: 30_000 });
+  const { refused = 0, undecided = 0 } = takeAll(limiter, 30_000);
+  expect(refused + undecided).toBe(30_000);
   store.check();
 });
 

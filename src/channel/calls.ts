@@ -227,17 +227,9 @@ export class ChannelCalls implements Disposable {
    * Moves a message to `target` with a failure, or drops it: see `plasmid_channel_fail`. Returns 1, 0 if it is not
    * held, FULL, ENDED, POSTPONED or an error code.
    */
-  reject(receiver: number, row: number, target?: ChannelCalls, failure?: ObjectRef, isFallback = false): number {
+  reject(receiver: number, row: number, target?: ChannelCalls, failure?: ObjectRef, flags = 0): number {
     const ref = failure === undefined ? NO_FAILURE : packRefs([failure]);
-    return this.#core.plasmid_channel_fail(
-      this.#at,
-      this.token,
-      receiver,
-      row,
-      target?.token ?? 0,
-      ref,
-      Number(isFallback),
-    );
+    return this.#core.plasmid_channel_fail(this.#at, this.token, receiver, row, target?.token ?? 0, ref, flags);
   }
 
   /** Moves a listed message to `target`. Returns 1, 0 if it is no longer ready, FULL, ENDED or an error code. */

@@ -1,11 +1,4 @@
-import {
-  checkInteger,
-  checkOptions,
-  checkOptionsStrict,
-  showValue,
-  throwPrivateConstructor,
-  warnNotAdopted,
-} from "../base/arguments.ts";
+import { checkFunction, checkInteger, checkOptions, showValue, throwPrivateConstructor } from "../base/arguments.ts";
 import { TimeSlice } from "../base/async/time-slice.ts";
 import { InvalidArgumentError, StoreClosedError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
@@ -52,6 +45,10 @@ const stopperOf = (inbox: Inbox) => () => {
   return inbox.whenClosed();
 };
 
+const NOT_ADOPTED_ADVICE =
+  "A larger capacity needs space in the store, and only a queue without running or delayed messages can change its " +
+  "mode. Make room, or destroy the channel once it is drained.";
+
 const EACH_OPTION_NAMES = new OptionNames<EachOptions>("each", {
   concurrency: 1,
   signal: 1,
@@ -84,6 +81,8 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   readonly #calls: ChannelCalls;
   readonly #outbox: Outbox;
   readonly #inboxes = new Set<Inbox>();
+  /** The inboxes of `each`, whose running jobs outlast `close`. */
+  readonly #consumed = new WeakSet<Inbox>();
   #closed = false;
 
   private constructor(store: Store, name: string, calls: ChannelCalls) {
@@ -97,25 +96,22 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
 
   /**
    * Opens the channel with this name, creating it if necessary. It stays in the store until `destroy`. An existing
-   * channel adopts the options that nobody has chosen yet, or warns if it cannot.
+   * channel adopts the options that nobody has chosen yet.
    *
-   * @throws ChannelOptionsError if different options were chosen for it; InvalidArgumentError, BadNameError,
-   * StoreFullError.
+   * @throws ChannelOptionsError if different options were chosen for it, or it cannot adopt them; InvalidArgumentError,
+   * BadNameError, StoreFullError.
    * @example `using frames = Channel.open<Float32Array>(store, "frames", { mode: "fanout", overflow: "drop-oldest" });`
    */
   static open<T = unknown>(store: Store, name: string, options?: ChannelOptions): Channel<T> {
     const calls = ChannelCalls.open(structuresOf(checkStore(store)), name, options);
     const [chosen, actual] = [chosenOptions(calls.words), calls.options];
     const differing = OPTION_KEYS.filter(key => options?.[key] !== undefined && options[key] !== actual[key]);
-    const conflict = differing.find(key => key in chosen);
-    if (conflict !== undefined) {
-      calls[Symbol.dispose]();
-      const what = `the channel ${JSON.stringify(name)} has the ${conflict} ${actual[conflict]}, not ${options![conflict]}`;
-      throw new ChannelOptionsError(what, { store: store.name });
-    }
     if (differing.length > 0) {
-      const unmet = differing.map(key => `${key} is ${actual[key]}, not ${options![key]}`).join("; ");
-      warnNotAdopted(`the channel ${JSON.stringify(name)} of the store "${store.name}"`, unmet);
+      calls[Symbol.dispose]();
+      const conflict = differing.find(key => key in chosen);
+      const unmet = (conflict ? [conflict] : differing).map(key => `the ${key} ${actual[key]}, not ${options![key]}`);
+      const what = `the channel ${JSON.stringify(name)} has ${unmet.join(", and ")}`;
+      throw new ChannelOptionsError(what, { store: store.name }, conflict ? undefined : NOT_ADOPTED_ADVICE);
     }
     return new Channel<T>(store, name, calls);
   }
@@ -210,9 +206,10 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
    * @throws ChannelEndedError, EncodeError, InvalidArgumentError, StoreFullError.
    * @example `if (!jobs.trySend({ id: 1 })) console.log("the receivers are busy");`
    */
-  trySend(value: T, options?: DelayOptions): boolean {
+  trySend(value: T, options?: DelayOptions): boolean;
+  trySend(value: T, options?: DelayOptions, list?: unknown): boolean {
     this.#open();
-    checkOptions(options, '{ delay: "5s" }', TRY_SEND_OPTION_NAMES);
+    checkOptions(options, '{ delay: "5s" }', TRY_SEND_OPTION_NAMES, list !== undefined);
     return this.#outbox.trySend(value, this.#delayOf(options));
   }
 
@@ -230,8 +227,9 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   /**
    * Receives messages, removing each as it is yielded. Unread messages stay in the channel when the loop exits.
    *
-   * @throws (rejects) DecodeError at the first delivery of a message that this process can't decode. In a queue, that
-   * message stays, and later loops skip it unless they can decode it.
+   * @throws (rejects) DecodeError for a message that this process can't decode. In a queue, that message has moved to
+   * the channel `NAME-undecodable`, and the next loop continues after it. ChannelFullError if it had to stay, because
+   * that channel has no room. ObjectLostError, like DecodeError, for a collection that has lost a part.
    */
   [Symbol.asyncIterator](): AsyncIterableIterator<T, undefined> & AsyncDisposable {
     return this.#iterate(undefined, (message): T => {
@@ -262,19 +260,20 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
    */
   each(work: (value: T, job: Job<T>) => unknown, options?: EachOptions): Consumer {
     try {
-      checkOptionsStrict(options, "{ concurrency: 4 }", EACH_OPTION_NAMES);
+      checkOptions(options, "{ concurrency: 4 }", EACH_OPTION_NAMES);
       const { concurrency = 1, signal, onError } = options ?? {};
-      if (typeof work !== "function") throw this.#invalid(`the work is ${showValue(work)}`, "pass a function");
+      checkFunction(work, "the work", { store: this.#store.name });
       if (concurrency !== Infinity) checkInteger(concurrency, "concurrency", 1, Infinity, { store: this.#store.name });
-      if (onError !== undefined && typeof onError !== "function")
-        throw this.#invalid(`onError is ${showValue(onError)}`, "pass a function");
+      if (onError !== undefined) checkFunction(onError, "onError", { store: this.#store.name });
       checkSignal(options, this.#store.name);
       const limits = limitsOf(options);
       const reloads = hotReloads();
       const key = `${this[LOCATION]} channel ${this.name}`;
       if (reloads?.admit(key, COPY_NUMBER) === false) return idleConsumer();
       const settings = { store: this.#store.name, concurrency, signal, onError, limits };
-      const consumer = runEach(this.#receive(limits), work, settings);
+      const inbox = this.#receive(limits);
+      this.#consumed.add(inbox);
+      const consumer = runEach(inbox, work, settings);
       return reloads?.addLoop(consumer, stopConsumer, key) ?? consumer;
     } catch (error) {
       return consumerOf(Promise.reject(error));
@@ -324,20 +323,27 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
 
   /**
    * Stops this object's receive loops and rejects its waiting sends. An `end` queued after those sends still takes
-   * effect. The channel stays in the store.
+   * effect. The running jobs of `each` finish, as after `stop`. The channel stays in the store.
    *
    * @example `jobs.close();`
    */
   close(): void {
     if (this.#closed) return;
+    for (const inbox of [...this.#inboxes]) {
+      if (this.#consumed.has(inbox)) inbox.stop();
+      else inbox.close();
+    }
     this.#closed = true;
-    for (const inbox of [...this.#inboxes]) inbox.close();
     this.#outbox.close(this.#closedError());
-    this.#calls[Symbol.dispose]();
+    this.#releaseIfUnused();
   }
 
   [Symbol.dispose](): void {
     this.close();
+  }
+
+  #releaseIfUnused(): void {
+    if (this.#closed && this.#inboxes.size === 0) this.#calls[Symbol.dispose]();
   }
 
   #delayOf(options: DelayOptions | undefined): number {
@@ -348,7 +354,10 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
 
   #receive(limits: JobLimits | undefined): Inbox {
     this.#open();
-    const inbox = new Inbox(this.#store, this.#calls, limits, ended => this.#inboxes.delete(ended));
+    const inbox = new Inbox(this.#store, this.#calls, limits, ended => {
+      this.#inboxes.delete(ended);
+      this.#releaseIfUnused();
+    });
     this.#inboxes.add(inbox);
     return inbox;
   }

@@ -1,14 +1,11 @@
-import { warnOnce } from "../base/arguments.ts";
 import { InvalidArgumentError, StoreError } from "../base/errors.ts";
-import { ItemFlag, POSTPONED } from "../native/code.ts";
-import { withBriefLockWaits } from "../native/lock-waits.ts";
+import { warnOnce } from "../base/warnings.ts";
+import { FailFlag, POSTPONED } from "../native/code.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { unixMs } from "../runtime/process/process.ts";
-import { valuesOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
-import { bundleOf } from "./bundle.ts";
 import { ChannelCalls, ENDED, FULL } from "./calls.ts";
-import { encodeFailure, FailureTable } from "./failures.ts";
+import { encodeFailure, FailureTable, tryPutFailure } from "./failures.ts";
 import { type ChannelOptions, chosenOptions, type JobLimits } from "./options.ts";
 import { DEAD_LETTER_RETRY_MS } from "./timeouts.ts";
 
@@ -55,7 +52,8 @@ export class DeadLetters {
   reject(receiver: number, row: number, attempts: number, error: unknown, isFallback = false): boolean {
     this.#replaceIfDestroyed();
     using failure = this.#target && this.#prepare(encodeFailure(this.#source.name, attempts, error, unixMs()));
-    const move = () => this.#source.reject(receiver, row, this.#target, failure ?? this.#spareFailure, isFallback);
+    const flags = isFallback ? FailFlag.FALLBACK : 0;
+    const move = () => this.#source.reject(receiver, row, this.#target, failure ?? this.#spareFailure, flags);
     let code = move();
     if ((code === FULL || code === ENDED) && !isFallback) {
       // The core can keep the failure only once the table exists.
@@ -69,7 +67,7 @@ export class DeadLetters {
     const [source, target] = [this.#source.name, this.#target?.name].map(name => JSON.stringify(name));
     const state = code === FULL ? "is full" : code === ENDED ? "has ended" : "cannot be opened";
     const text = `The dead-letter channel ${target} ${state}, so failed messages stay in ${source} for now.`;
-    warnOnce(text);
+    warnOnce("PLASMID_DEAD_LETTER_POSTPONED", text);
     return true;
   }
 
@@ -86,20 +84,8 @@ export class DeadLetters {
     this.#target?.[Symbol.dispose]();
   }
 
-  // Stores a failure and opens its table, as far as that is possible without waiting for space or a stuck lock.
   #prepare(failure: Uint8Array): ObjectRef | undefined {
-    try {
-      return withBriefLockWaits(() => {
-        this.#targetFailures!.open({ creates: true });
-        return valuesOf(this.#store).writer.tryPut(
-          { inband: bundleOf([failure]), buffers: [], references: [] },
-          ItemFlag.TRANSIENT,
-        );
-      });
-    } catch (error) {
-      if (error instanceof StoreError) return undefined;
-      throw error;
-    }
+    return tryPutFailure(this.#store, this.#targetFailures!, failure);
   }
 
   // Destroying the dead-letter channel is a way to empty it, and must not stop the workers.

@@ -1,11 +1,12 @@
 import { inspect } from "node:util";
-import { showValue } from "../base/arguments.ts";
+import { checkOptions, showValue } from "../base/arguments.ts";
 import { race, whenAborted } from "../base/async/race.ts";
 import { TimeSlice } from "../base/async/time-slice.ts";
 import { TimedOutError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import type { Duration } from "../base/units/duration.ts";
-import { checkSignal, checkWaitOptions, timeoutOf } from "../store/wait/wait-options.ts";
+import { warn } from "../base/warnings.ts";
+import { checkSignal, timeoutOf } from "../store/wait/wait-options.ts";
 import type { Inbox } from "./inbox.ts";
 import { Job, type Loop } from "./job.ts";
 import type { JobLimits, LeaseOptions } from "./options.ts";
@@ -31,8 +32,6 @@ export interface StopOptions {
    * their messages return to the channel as failed attempts. Default: no limit.
    */
   timeout?: Duration;
-  /** @deprecated Use `timeout`. */
-  timeoutMs?: Duration;
 }
 
 /** The promise that `each` returns. It resolves when the channel has ended, or the loop has been stopped. */
@@ -51,13 +50,13 @@ export interface Consumer extends Promise<void> {
   stop(options?: StopOptions): Promise<void>;
 }
 
-const STOP_OPTION_NAMES = new OptionNames<StopOptions>("stop", { timeout: "or Ms" });
+const STOP_OPTION_NAMES = new OptionNames<StopOptions>("stop", { timeout: 1 });
 
 /** Adds `stop` to the promise of an `each` loop. `onStop` must end the loop within `timeoutMs`. */
 export function consumerOf(finished: Promise<void>, onStop: (timeoutMs: number) => void = () => {}): Consumer {
   const stop = (options?: StopOptions) => {
     try {
-      checkWaitOptions(options, undefined, STOP_OPTION_NAMES);
+      checkOptions(options, "{ timeout: 5000 }", STOP_OPTION_NAMES);
       onStop(timeoutOf(options));
       return finished;
     } catch (error) {
@@ -86,7 +85,7 @@ interface EachSettings {
 export function runEach<T>(
   inbox: Inbox,
   work: (value: T, job: Job<T>) => unknown,
-  { store, concurrency, signal, limits, onError = (error, job) => warn(error, job, limits) }: EachSettings,
+  { store, concurrency, signal, limits, onError = (error, job) => warnOfFailure(error, job, limits) }: EachSettings,
 ): Consumer {
   const loop: Loop = { inbox, backoff: REDELIVERY_BACKOFF_MS };
   const slice = new TimeSlice(TIME_SLICE_MS, MESSAGES_PER_CLOCK_READ);
@@ -166,9 +165,9 @@ export function runEach<T>(
   });
 }
 
-function warn(error: unknown, job: Job, { maxAttempts, deadLetter }: JobLimits): void {
+function warnOfFailure(error: unknown, job: Job, { maxAttempts, deadLetter }: JobLimits): void {
   const text = error instanceof Error ? inspect(error) : showValue(error);
   const last = deadLetter === undefined ? "dropped" : `moved to the channel ${JSON.stringify(deadLetter)}`;
   const fate = job.attempts < maxAttempts ? "redelivered" : last;
-  process.emitWarning(`attempt ${job.attempts} of a message failed; it will be ${fate}: ${text}`, "PlasmidWarning");
+  warn("PLASMID_JOB_FAILED", `attempt ${job.attempts} of a message failed; it will be ${fate}: ${text}`);
 }

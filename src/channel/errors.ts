@@ -2,8 +2,12 @@ import { nameErrors } from "../base/error-names.ts";
 import { type FailureContext, StoreError } from "../base/errors.ts";
 
 const FULL_ADVICE = 'Send again later, or open the channel with overflow: "wait".';
+const OPTIONS_ADVICE = "Open it without options to use the existing ones.";
 
-/** The channel is full and `send` cannot wait any longer, or the channel has reached its limit of receivers. */
+/**
+ * The channel is full and `send` cannot wait any longer, the channel has reached its limit of receivers, or
+ * `NAME-undecodable` has no room for a message that a loop cannot decode.
+ */
 export class ChannelFullError extends StoreError {
   declare readonly code: "ERR_PLASMID_CHANNEL_FULL";
 
@@ -25,7 +29,7 @@ export class ChannelEndedError extends StoreError {
 }
 
 /**
- * Different options were already chosen for the channel. Open it without options to accept them.
+ * Different options were already chosen for the channel, or it cannot adopt these. Open it without options to accept them.
  *
  * @example
  * ```ts
@@ -36,8 +40,8 @@ export class ChannelEndedError extends StoreError {
 export class ChannelOptionsError extends StoreError {
   declare readonly code: "ERR_PLASMID_CHANNEL_OPTIONS";
 
-  constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_CHANNEL_OPTIONS", what, context, "Open it without options to use the existing ones.");
+  constructor(what: string, context?: FailureContext, advice: string = OPTIONS_ADVICE) {
+    super("ERR_PLASMID_CHANNEL_OPTIONS", what, context, advice);
   }
 }
 

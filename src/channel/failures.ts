@@ -1,8 +1,14 @@
 import { isCount } from "../base/arguments.ts";
+import { attempt } from "../base/attempt.ts";
 import { StoreError } from "../base/errors.ts";
 import { CHANNEL_FAILURE_ROWS } from "../native/layout.ts";
+import { withBriefLockWaits } from "../native/lock-waits.ts";
+import type { ObjectRef } from "../object/ref.ts";
 import { inspect } from "../runtime/values/values.ts";
+import { valuesOf } from "../store/access.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
+import type { Store } from "../store/store.ts";
+import { bundleOf } from "./bundle.ts";
 import type { ChannelCalls } from "./calls.ts";
 
 /** Why a message is in a dead-letter channel. */
@@ -42,14 +48,24 @@ function describe(error: unknown): { error?: string; stack?: string | undefined 
 
 /** Returns undefined if the bytes are not a failure. */
 export function decodeFailure(bytes: Uint8Array): Failure | undefined {
+  const { source, attempts, error, stack, at } = attempt(() => JSON.parse(new TextDecoder().decode(bytes))) ?? {};
+  if (typeof source !== "string" || !isCount(attempts)) return undefined;
+  const stringOf = (value: unknown) => (typeof value === "string" ? value : undefined);
+  const date = isCount(at) ? new Date(at) : undefined;
+  return { source, attempts, error: stringOf(error), stack: stringOf(stack), at: date };
+}
+
+/** Stores a failure and opens its table, as far as that is possible without waiting for space or a stuck lock. */
+export function tryPutFailure(store: Store, table: FailureTable, failure: Uint8Array): ObjectRef | undefined {
   try {
-    const { source, attempts, error, stack, at } = JSON.parse(new TextDecoder().decode(bytes));
-    if (typeof source !== "string" || !isCount(attempts)) return undefined;
-    const stringOf = (value: unknown) => (typeof value === "string" ? value : undefined);
-    const date = isCount(at) ? new Date(at) : undefined;
-    return { source, attempts, error: stringOf(error), stack: stringOf(stack), at: date };
-  } catch {
-    return undefined;
+    return withBriefLockWaits(() => {
+      table.open({ creates: true });
+      const message = { inband: bundleOf([failure]), buffers: [], references: [] };
+      return valuesOf(store).writer.tryPut(message);
+    });
+  } catch (error) {
+    if (error instanceof StoreError) return undefined;
+    throw error;
   }
 }
 

@@ -1,5 +1,3 @@
-import { warnOnce } from "../base/arguments.ts";
-import { attempt } from "../base/attempt.ts";
 import { LockTimeoutError } from "../base/errors.ts";
 import { DecodeError } from "../codec/index.ts";
 import { Code } from "../native/code.ts";
@@ -24,9 +22,6 @@ const TAKEN = 1;
 const RUNNING = 2;
 
 const MAX_BATCH = 60;
-
-/** A loop that has set aside this many messages throws for no further one, because each restart reads them all again. */
-const MAX_REPORTED_MESSAGES = 100;
 
 /**
  * Consumed messages are normally freed together, at the next fetch. Once a batch has taken this long, each message is
@@ -72,9 +67,9 @@ export interface Received {
   timer: JobTimer | undefined;
 }
 
-/** Returns a DecodeError, so it can be delivered with the message. Rethrows other errors: a later read may succeed. */
+/** Returns a lasting error, so it can be delivered with the message. Rethrows others: a later read may succeed. */
 function decodeError(error: unknown): unknown {
-  if (error instanceof DecodeError) return error;
+  if (error instanceof DecodeError || isGone(error)) return error;
   throw error;
 }
 
@@ -112,8 +107,6 @@ export class Inbox {
   #closed: PromiseWithResolvers<void> | undefined;
   /** The number of running messages for which neither `done` nor `retry` has been called yet. */
   #running = 0;
-  /** The number of messages that a plain loop holds because it can't decode them. */
-  #setAside = 0;
   /** The running messages that have a `timer`, by `#keyOf`. */
   readonly #timed = new Map<unknown, Received>();
   /** The reason that was passed to `abandon`. */
@@ -352,15 +345,16 @@ export class Inbox {
     this.#isClosed = true;
     this.#dropBatch();
     this.#isStopped = true;
-    this.#onClose(this);
     this.#closed?.resolve();
     // The time limits keep running, because nothing else would abort work that hangs.
     for (const { timer } of this.#timed.values()) timer!.unref();
-    if (this.#store.closed) return;
-    this.#deadLetters.close();
-    for (const original of this.#pinned) this.#release(original);
-    this.#calls.leave(this.#row, false);
-    this.#wake();
+    if (!this.#store.closed) {
+      this.#deadLetters.close();
+      for (const original of this.#pinned) this.#release(original);
+      this.#calls.leave(this.#row, false);
+      this.#wake();
+    }
+    this.#onClose(this);
   }
 
   /** Returns undefined if the inbox is closed already. */
@@ -417,11 +411,10 @@ export class Inbox {
     const { words } = this.#calls;
     const isLast = this.#next === this.#batch.length;
     if (stateAt !== 0) {
-      const isUndecodable = message.error !== undefined && !this.#runsJobs;
-      const own = state + (this.#runsJobs || isUndecodable ? RUNNING : TAKEN);
+      if (message.error !== undefined && !this.#runsJobs) return this.#moveAside(message);
+      const own = state + (this.#runsJobs ? RUNNING : TAKEN);
       // Set the time limit first, so that the message is never running without one.
       if (!this.#setDeadline(row) || Atomics.compareExchange(words, stateAt >> 2, state, own) !== state) return false;
-      if (isUndecodable) return this.#mustReport(message);
       // Free the message now if it is large or a sender is waiting for room. Otherwise the next fetch frees it.
       const isUrgent = ref !== undefined || (this.#calls.hasWaitingSender && this.#isLate(isLast));
       if (!this.#runsJobs && isUrgent) this.#calls.acknowledge(this.#row, row);
@@ -430,39 +423,10 @@ export class Inbox {
     return true;
   }
 
-  /**
-   * A plain loop holds a message that it can't decode, so that the message returns to its place when the loop ends.
-   * Only the first delivery throws. Later ones set it aside, or it would block the messages behind it.
-   */
-  #mustReport({ row, attempts, error }: Received): boolean {
-    if (attempts === 1 && this.#setAside < MAX_REPORTED_MESSAGES) return true;
-    const calls = this.#calls;
-    const what = `the channel ${JSON.stringify(calls.name)} of the store "${this.#store.name}"`;
-    const deadLetter = `${calls.name}-undecodable`;
-    // Senders would wait forever if held messages filled the channel.
-    const isFull = calls.state().running >= calls.options.capacity;
-    if (!isFull || !this.#moveAside(deadLetter, row, attempts, error)) this.#setAside++;
-    const text = () =>
-      `This process skips the messages of ${what} that it can't decode. They are delivered again when this loop ends. ` +
-      `Those that would fill the channel move to ${JSON.stringify(deadLetter)}. ${(error as Error).message}`;
-    warnOnce(`undecodable messages in ${what}`, text, "PLASMID_UNDECODABLE");
-    return false;
-  }
-
-  // Returns false if the dead-letter channel can't be opened, as in a full store.
-  #moveAside(deadLetter: string, row: number, attempts: number, error: unknown): boolean {
-    const limits = { maxAttempts: attempts, deadLetter, timeoutMs: Infinity };
-    const deadLetters = attempt(() => new DeadLetters(this.#store, this.#calls, limits));
-    try {
-      return deadLetters?.reject(this.#row, row, attempts, error) ?? false;
-    } finally {
-      deadLetters?.close();
-    }
-  }
-
-  // The core would also wait for the messages of other receivers, which may in turn be waiting for this one's.
-  #hasOnlyHeldMessages(): boolean {
-    return this.#calls.hasEnded && !this.#calls.hasReadyMessage && this.#calls.state().delayed === 0;
+  // The message is never marked as running, so if it has to stay, it has not used up an attempt.
+  #moveAside({ row, error }: Received): boolean {
+    const { moveUndecodable } = require("./undecodable.ts") as typeof import("./undecodable.ts");
+    return moveUndecodable(this.#store, this.#calls, this.#row, row, error);
   }
 
   #isLate(isLast: boolean): boolean {
@@ -472,10 +436,12 @@ export class Inbox {
   // Reads a large message in place. Returns false if the channel dropped it or another receiver took it.
   #read(message: Received): boolean {
     try {
-      const mode = message.range === undefined ? ReadMode.ONCE : ReadMode.BLOCKING;
-      message.value = this.#valueIn(valuesOf(this.#store).resolver.resolve(message.ref!, mode).value, message);
+      message.value = this.#valueIn(
+        valuesOf(this.#store).resolver.resolve(message.ref!, ReadMode.BLOCKING).value,
+        message,
+      );
     } catch (error) {
-      if (isGone(error)) return false;
+      if (this.#hasLeft(message, error)) return false;
       message.error = decodeError(error);
     }
     return this.#settleLarge(message);
@@ -485,12 +451,17 @@ export class Inbox {
     try {
       message.value = this.#valueIn(await this.#store.get(message.ref!), message);
     } catch (error) {
-      if (isGone(error)) return this.take();
+      if (this.#hasLeft(message, error)) return this.take();
       message.error = decodeError(error);
     }
     // If the inbox stopped during the read, its row may belong to another receiver by now.
     if (this.#isStopped) return undefined;
     return this.#settleLarge(message) && this.#markTaken(message) ? message : this.take();
+  }
+
+  // A message that has only lost a part of a collection is still in the channel, and would be fetched again forever.
+  #hasLeft({ ref }: Received, error: unknown): boolean {
+    return isGone(error) && !this.#store.contains(ref!);
   }
 
   #valueIn(object: unknown, message: Received): unknown {
@@ -506,7 +477,7 @@ export class Inbox {
     const { segment, structures } = this.#calls;
     if (this.#fansOut && this.#runsJobs)
       message.original = smallOriginal(this.#store, segment.data.subarray(start, start + bytes), inband, buffers);
-    return structures.codec.copied(start, inband, buffers);
+    return structures.codec.decoder.copied(start, inband, buffers);
   }
 
   // In a fanout channel, acknowledges a large message once it is read: its decoded arrays now keep its bytes alive.
@@ -533,7 +504,6 @@ export class Inbox {
     this.#isEnded = count === ENDED;
     this.#nextTimerMs = count === 0 ? this.#calls.nextTimerMs : 0;
     if (!this.#isEnded) this.#batch = this.#decode(count);
-    if (count === 0 && this.#setAside > 0) this.#isEnded = this.#hasOnlyHeldMessages();
     this.#fetchedAt = now();
     this.#retriesDue = this.#retries.length;
     if (this.#timed.size > 0) this.#revokeReusedRows();
@@ -577,6 +547,8 @@ export class Inbox {
         }
       }
       batch.push(message);
+      // A plain loop ends at this message.
+      if (message.error !== undefined && !this.#runsJobs) break;
       at += Message.size + ((Math.max(0, bytes) + 7) & ~7);
     }
     return batch;

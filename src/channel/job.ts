@@ -75,7 +75,7 @@ export class Job<T = unknown> implements Disposable {
 
   /**
    * Acknowledges the message. Returns false and changes nothing if the job no longer holds it: it was already settled,
-   * its `leaseTimeout` has expired, or its loop or channel was closed.
+   * its `leaseTimeout` has expired, or its `leased` loop or its store was closed.
    *
    * @example `for await (const job of jobs.leased()) job.done();`
    */

@@ -1,4 +1,4 @@
-import { checkInteger, checkOptionsStrict, showValue } from "../base/arguments.ts";
+import { checkInteger, checkOptions, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { type Duration, parseDuration, parseWholeMs } from "../base/units/duration.ts";
@@ -83,14 +83,14 @@ const OPEN_OPTION_NAMES = new OptionNames<ChannelOptions>(
   Object.fromEntries(Object.keys(JOB_LIMIT_NAMES).map(name => [name.toLowerCase(), "Pass it to each() or leased()."])),
 );
 const SEND_OPTION_NAMES = new OptionNames<WaitOptions & DelayOptions>("send", {
-  timeout: "or Ms",
+  timeout: 1,
   signal: 1,
   delay: 1,
 });
 
 /** Checks the options of `send`. @throws InvalidArgumentError if they are not an object. */
 export function checkSendOptions(options: WaitOptions | undefined): void {
-  checkOptionsStrict(options, "{ timeout: 5000 }", SEND_OPTION_NAMES);
+  checkOptions(options, "{ timeout: 5000 }", SEND_OPTION_NAMES);
 }
 
 /** Returns the delay in milliseconds, or undefined if there is none. @throws InvalidArgumentError */
@@ -118,7 +118,7 @@ export function wordsOf(
   options: ChannelOptions | undefined,
   defaults?: ChannelOptions,
 ): [capacity: number, mode: number, overflow: number] {
-  checkOptionsStrict(options, '{ capacity: 1024, mode: "queue" }', OPEN_OPTION_NAMES);
+  checkOptions(options, '{ capacity: 1024, mode: "queue" }', OPEN_OPTION_NAMES);
   const {
     capacity = defaults?.capacity ?? DEFAULT_CAPACITY,
     mode = defaults?.mode ?? "queue",

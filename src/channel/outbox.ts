@@ -146,7 +146,7 @@ class SendBatch implements Pending {
     this.#saveEncoded();
     const copies: unknown[] = [];
     try {
-      for (const value of this.#values.slice(this.#next)) copies.push(this.#outbox.codec.encodeCopy(value));
+      for (const value of this.#values.slice(this.#next)) copies.push(this.#outbox.codec.encoder.encodeCopy(value));
     } catch (error) {
       const index = this.#next + copies.length;
       if (index === 0) throw this.#withIndex(error, index);
@@ -164,7 +164,7 @@ class SendBatch implements Pending {
   /** Options for waiting for space. `drop` aborts the wait, so the store stops reserving space for the message. */
   get spaceWait(): WaitOptions {
     this.#spaceWait ??= new AbortController();
-    return { timeoutMs: SPACE_TIMEOUT_MS, signal: this.#spaceWait.signal };
+    return { timeout: SPACE_TIMEOUT_MS, signal: this.#spaceWait.signal };
   }
 
   drop(): void {
@@ -264,7 +264,7 @@ export class Outbox {
       const code = this.#sendSmall(value, delayMs);
       if (code === 1) return this.#sent(1);
       if (code === 0 && this.#throwsWhenFull) throw fullError();
-      const ref = typeof code === "number" ? undefined : valuesOf(this.#store).writer.tryPut(code, 0, true);
+      const ref = typeof code === "number" ? undefined : valuesOf(this.#store).writer.tryPut(code, true);
       if (ref !== undefined) return this.#sendStored(ref as BareRef, delayMs, fullError);
     }
     return this.sendMany([value], delayMs, options, fullError);
@@ -369,7 +369,7 @@ export class Outbox {
 
   /** Encodes a value at TARGET_AT and returns its length. Returns an `EncodedValue` if it doesn't fit there. */
   encode(value: unknown): number | EncodedValue {
-    return this.codec.encodeSmall(value, this.#target);
+    return this.codec.encoder.encodeSmall(value, this.#target);
   }
 
   #sent(messages: number): Promise<undefined> {

@@ -1,4 +1,4 @@
-import { checkInteger, checkOptionsStrict, showValue } from "../base/arguments.ts";
+import { checkInteger, checkOptions, showValue } from "../base/arguments.ts";
 import { TimeSlice } from "../base/async/time-slice.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
@@ -53,7 +53,7 @@ export async function peek<T>(
   options?: PeekOptions,
   read = async (message: Queued) => valueIn(store, message, await store.get(message.refIn(store))),
 ): Promise<MessageInfo<T>[]> {
-  checkOptionsStrict(options, "{ limit: 10 }", OPTION_NAMES);
+  checkOptions(options, "{ limit: 10 }", OPTION_NAMES);
   const { limit = 100, offset = 0, state } = options ?? {};
   const context = { store: store.name };
   if (limit !== Infinity) checkInteger(limit, "limit", 0, Infinity, context);
@@ -105,5 +105,5 @@ export function valueIn(store: Store, message: Queued, object: unknown): unknown
   const bytes = message.wide(QueuedRow.bytes);
   const { segment, codec } = structuresOf(store);
   segment.data.set(contentsOf(object).subarray(start, start + bytes));
-  return codec.copied(0, bytes, 0);
+  return codec.decoder.copied(0, bytes, 0);
 }

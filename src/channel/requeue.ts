@@ -1,4 +1,4 @@
-import { checkInteger, checkOptionsStrict, showValue } from "../base/arguments.ts";
+import { checkInteger, checkOptions, showValue } from "../base/arguments.ts";
 import { TimeSlice } from "../base/async/time-slice.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
@@ -8,6 +8,7 @@ import { ChannelCalls } from "./calls.ts";
 import { FailureTable } from "./failures.ts";
 import { listInOrder } from "./peek.ts";
 import { MESSAGES_PER_CLOCK_READ, TIME_SLICE_MS } from "./timeouts.ts";
+import { sourceOfUndecodable } from "./undecodable.ts";
 
 /** Options for `requeue`. */
 export interface RequeueOptions {
@@ -28,7 +29,7 @@ export interface Requeued {
 const OPTION_NAMES = new OptionNames<RequeueOptions>("requeue", { to: 1, limit: 1 });
 
 export async function requeue(store: Store, channel: ChannelCalls, options?: RequeueOptions): Promise<Requeued> {
-  checkOptionsStrict(options, '{ to: "jobs" }', OPTION_NAMES);
+  checkOptions(options, '{ to: "jobs" }', OPTION_NAMES);
   const { to, limit = Infinity } = options ?? {};
   const invalid = (what: string, advice: string) => new InvalidArgumentError(what, { store: store.name }, advice);
   if (limit !== Infinity) checkInteger(limit, "limit", 0, Infinity, { store: store.name });
@@ -46,13 +47,19 @@ export async function requeue(store: Store, channel: ChannelCalls, options?: Req
   if (to !== undefined && targetOf(to) === undefined)
     throw invalid(`${JSON.stringify(to)} is a fanout channel`, "requeue to a queue");
   opened.use(new FailureTable(channel).open({ creates: false }));
+  let named: { source: string | undefined } | undefined;
+  const sourceByName = () => {
+    named ??= { source: sourceOfUndecodable(store, channel.name) };
+    return named.source;
+  };
   const slice = new TimeSlice(TIME_SLICE_MS, MESSAGES_PER_CLOCK_READ);
   const result = { requeued: 0, left: 0 };
   // Only the messages that are here now move, so the loop ends even if they fail again at once.
   for (const message of listInOrder(store, channel).messages) {
     if (message.state !== "ready") continue;
     if (slice.isOver()) await slice.yield();
-    const target = result.requeued < limit ? targetOf(to ?? message.failure(store)?.source) : undefined;
+    const target =
+      result.requeued < limit ? targetOf(to ?? message.failure(store)?.source ?? sourceByName()) : undefined;
     const code = target && channel.move(message.words, target);
     if (code === 1) result.requeued++;
     if (code === 0 || code === 1) continue;

@@ -74,7 +74,7 @@ export function smallOriginal(store: Store, bytes: Uint8Array, inband: number, b
   return {
     decode() {
       segment.data.set(copy);
-      return codec.copied(0, inband, buffers);
+      return codec.decoder.copied(0, inband, buffers);
     },
   };
 }
@@ -89,8 +89,8 @@ export function largeOriginal(store: Store, ref: ObjectRef, value: unknown): Ori
   // The channel frees a delivered message even if refs to it exist, so pin it. The pin ends if this process dies.
   if (byRef.export(ref, ExportFlag.OWNED, 0) < 0) {
     // No room for a pin, so copy the value. Waiting for room could deadlock: this receiver may be the one to free it.
-    const copy = codec.encodeCopy(value);
-    return { decode: () => codec.decodeCopy(copy), release: () => copy[Symbol.dispose]() };
+    const copy = codec.encoder.encodeCopy(value);
+    return { decode: () => codec.decoder.decodeCopy(copy), release: () => copy[Symbol.dispose]() };
   }
   const pin = [words[0]!, words[1]!, words[2]!] as const;
   return {

@@ -10,7 +10,7 @@ const GROUP = { bytes: 4096, keys: 16 };
 const DEFAULT_GROUPS = 512;
 
 /** A limiter for more keys starts with the default table, and grows. */
-export const MAX_TABLE_KEYS = 65_536;
+const MAX_TABLE_KEYS = 65_536;
 
 export interface LimiterTable {
   readonly table: SharedStructure;
@@ -19,7 +19,7 @@ export interface LimiterTable {
 }
 
 /**
- * A table's name includes its window and size, as in release 0.3, so an application can change either at any time.
+ * A table's name includes its window and size, so an application can change either at any time.
  * Limiters without `keys` share a table with the first limiter that sets `keys`; a common overflow structure records
  * which table that is.
  */

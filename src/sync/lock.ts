@@ -1,4 +1,4 @@
-import { checkOptionsStrict } from "../base/arguments.ts";
+import { checkOptions } from "../base/arguments.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { checkStore } from "../store/check-store.ts";
 import { StructureKind } from "../store/shared/structures.ts";
@@ -9,7 +9,7 @@ import { PermitQueue } from "./permit-queue.ts";
 
 const ONE = { low: 0, high: 0, permits: 1, limit: 1 };
 
-const OPTION_NAMES = new OptionNames<WaitOptions>("Lock.acquire", { timeout: "or Ms", signal: 1 });
+const OPTION_NAMES = new OptionNames<WaitOptions>("Lock.acquire", { timeout: 1, signal: 1 });
 
 /**
  * A mutex shared by all processes that use the store. It is freed when its owner releases it or exits for any reason,
@@ -31,7 +31,7 @@ export class Lock extends Permit {
    */
   static acquire(store: Store, name: string, options?: WaitOptions): Promise<Lock> {
     try {
-      checkOptionsStrict(options, "{ timeout: 5000 }", OPTION_NAMES);
+      checkOptions(options, "{ timeout: 5000 }", OPTION_NAMES);
       return acquire(PermitQueue.of(checkStore(store), StructureKind.lock, name), ONE, options, Lock);
     } catch (error) {
       return Promise.reject(error);

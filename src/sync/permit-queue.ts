@@ -131,7 +131,7 @@ export class PermitQueue {
         await this.#waitForTurn(before, options, now() + timeoutMs);
         timeoutMs = Math.max(0, timeoutMs - elapsed());
       }
-      return await this.#wait(request, { ...options, timeoutMs });
+      return await this.#wait(request, { signal: options?.signal, timeout: timeoutMs });
     } finally {
       leave();
       // Leave the shared wait queue if this was the last caller. Otherwise the next caller takes over the position.
@@ -145,7 +145,7 @@ export class PermitQueue {
   /** Waits until all earlier callers have stopped waiting. */
   async #waitForTurn(before: Promise<void>, options: WaitOptions | undefined, deadline: number): Promise<void> {
     try {
-      await countAsWait(within(before, this.title, { ...options }, deadline, this.store.name));
+      await countAsWait(within(before, this.title, options ?? {}, deadline, this.store.name));
     } catch (error) {
       throw error instanceof TimedOutError ? this.#timeoutError() : error;
     }

@@ -1,9 +1,9 @@
-import { checkOptionsStrict, showValue, warnOnce } from "../base/arguments.ts";
-import { InvalidArgumentError } from "../base/errors.ts";
+import { checkOptions, showValue } from "../base/arguments.ts";
+import { InvalidArgumentError, StoreFullError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { type Duration, parseDuration } from "../base/units/duration.ts";
-import { formatBytes } from "../base/units/size-text.ts";
+import { warnOnce } from "../base/warnings.ts";
 import { Code, LimitAction } from "../native/code.ts";
 import { Limited, LimitOverflow, u64 } from "../native/layout.ts";
 import { arrayOver } from "../native/views.ts";
@@ -16,13 +16,10 @@ import type { SharedStructures } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { STRUCTURE_RESTORE_TIMEOUT_MS } from "../store/timeouts.ts";
 import { checkCount } from "./arguments.ts";
-import { type LimiterTable, MAX_TABLE_KEYS, openLimiterTable } from "./limiter-table.ts";
+import { type LimiterTable, openLimiterTable } from "./limiter-table.ts";
 
 /** The number of keys that fit even if each has uses in all 15 buckets of its window (`PM_SHARD_MAX_CELLS`). */
 const MAX_KEYS = 25_000_000;
-
-/** The size of a key with one use, in a table that is as full as possible. */
-const MIN_BYTES_PER_KEY = 21;
 
 /** The maximum spills or restores in one call, and the minimum size of a spill, so that spill files are not tiny. */
 const SPILL = { attempts: 4, minBytes: 2 ** 20 };
@@ -43,8 +40,8 @@ export interface RateLimiterOptions {
   /** The length of the window, up to 24 days: milliseconds, or a string such as `"1m"`. No default. */
   window: Duration;
   /**
-   * The number of distinct keys per window that must fit, up to 25,000,000. It bounds the limiter's memory. Default: the
-   * limiter grows while the store has room.
+   * The number of distinct keys per window that must fit, up to 25,000,000. It bounds the limiter's memory: with more
+   * keys, one may be rejected early. Default: the limiter grows while the store has room, and never rejects a key early.
    */
   keys?: number;
 }
@@ -67,8 +64,6 @@ export interface RateLimiterStats {
   bytes: number;
   /** The number of takes that found no room for their key, or were charged for other keys as a result. Normally 0. */
   overflows: number;
-  /** @deprecated Use `overflows`. */
-  crowded: number;
 }
 
 /**
@@ -99,7 +94,7 @@ export class RateLimiter {
 
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
   constructor(store: Store, name: string, options: RateLimiterOptions) {
-    checkOptionsStrict(options, '{ limit: 100, window: "1m" }', OPTION_NAMES);
+    checkOptions(options, '{ limit: 100, window: "1m" }', OPTION_NAMES);
     this.limit = checkCount(options?.limit, "limit");
     this.windowMs = windowOf(options.window);
     this.#keys = keysOf(options.keys);
@@ -108,14 +103,14 @@ export class RateLimiter {
     this.name = name;
     this[LOCATION] = store[LOCATION];
     this.#open();
-    if (this.#keys !== undefined && this.#keys > MAX_TABLE_KEYS) this.#checkCapacity(this.#keys);
   }
 
   /**
    * Counts a use of the key, unless that would exceed the limit.
    *
    * @param uses The number of uses to count. Default: 1.
-   * @throws InvalidArgumentError if the key is not a string, or `uses` exceeds the limit.
+   * @throws InvalidArgumentError if the key is not a string, or `uses` exceeds the limit; without `keys`,
+   * StoreFullError if the limiter has had no room to grow, and cannot tell whether the use is within the limit.
    * @example `if (!limiter.take(user).ok) throw new Error("Too many requests.");`
    */
   take(key: string, uses = 1): RateLimit {
@@ -126,7 +121,7 @@ export class RateLimiter {
    * Returns whether `take` would allow the uses now, and how many the key has left. Counts nothing.
    *
    * @param uses The number of uses to ask about. Default: 1.
-   * @throws InvalidArgumentError as for `take`.
+   * @throws InvalidArgumentError and StoreFullError, as for `take`.
    * @example `const { ok, remaining } = limiter.peek(user);`
    */
   peek(key: string, uses = 1): RateLimit {
@@ -154,7 +149,7 @@ export class RateLimiter {
     const { table, overflow } = this.#tables;
     const header = arrayOver(Uint32Array, overflow?.buffer ?? new ArrayBuffer(LimitOverflow.size));
     const overflows = u64(header, LimitOverflow.crowded);
-    return { bytes: table.buffer.byteLength + u64(header, LimitOverflow.bytes), overflows, crowded: overflows };
+    return { bytes: table.buffer.byteLength + u64(header, LimitOverflow.bytes), overflows };
   }
 
   #resultOf(code: number): RateLimit {
@@ -164,7 +159,7 @@ export class RateLimiter {
       remaining: counts[Limited.remaining / 4]!,
       retryAfterMs: counts[Limited.retryMs / 4]!,
     };
-    if (counts[Limited.crowded / 4] !== 0) this.#warnCrowded();
+    if (counts[Limited.crowded / 4] !== 0) this.#onCrowded(result.ok);
     return result;
   }
 
@@ -229,34 +224,24 @@ export class RateLimiter {
     this.#clock = new SharedClock(idText(ref), realTime, arrayOver(Uint32Array, buffer, CLOCK_LEAD_AT, 1));
   }
 
-  // Not an error, because the store may be resized before that many keys arrive.
-  #checkCapacity(keys: number): void {
-    const [needed, { capacity }] = [keys * MIN_BYTES_PER_KEY, this.#store.stats()];
-    if (needed <= capacity) return;
-    this.#warn(
-      "capacity",
-      `needs at least ${formatBytes(needed)} for ${keys} keys, but the capacity is ${formatBytes(capacity)}. ` +
-        "Raise the store's capacity.",
-    );
-  }
-
-  #warnCrowded(): void {
+  // The key's count may include uses of other keys. So a use that is allowed is within the limit, but a rejected one
+  // may be too.
+  #onCrowded(isAllowed: boolean): void {
+    if (this.#keys === undefined && !isAllowed) {
+      const what = `the rate limiter ${JSON.stringify(this.name)} has had no room to count each key, so it cannot decide`;
+      const error = new StoreFullError(what, { store: this.#store.name });
+      error.message += " To reject such uses instead, set the option keys.";
+      throw error;
+    }
     if (this.#hasWarned) return;
     this.#hasWarned = true;
+    const what = `The rate limiter ${JSON.stringify(this.name)} of store ${JSON.stringify(this.#store.name)}`;
     const advice =
       this.#keys === undefined
-        ? "Raise the store's capacity, and upgrade any processes of 0.3"
+        ? "Raise the store's capacity"
         : `Raise or remove the option keys (now ${this.#keys}), and check that the store has room`;
-    this.#warn(
-      "crowded",
-      "is crowded: it had no room for some keys, so new keys may be refused before they reach their limit. " +
-        `${advice}. stats().overflows counts these takes.`,
-    );
-  }
-
-  #warn(subject: string, text: string): void {
-    const what = `The rate limiter ${JSON.stringify(this.name)} of store ${JSON.stringify(this.#store.name)}`;
-    warnOnce(`${subject} ${this[LOCATION]} ${this.name}`, () => `${what} ${text}`);
+    const text = `${what} is crowded: some keys share a count. ${advice}. stats().overflows counts these takes.`;
+    warnOnce("PLASMID_LIMITER_CROWDED", `${this[LOCATION]} ${this.name}`, () => text);
   }
 
   #throwInvalid(what: string, advice: string): never {

@@ -1,6 +1,7 @@
 /** What happens to locks and permits when `bun --hot` replaces the code that has acquired them. */
 
 import { timeouts } from "../base/timeouts.ts";
+import { warn } from "../base/warnings.ts";
 import type { Reloads, Resource } from "../runtime/modules/reloads.ts";
 import { now } from "../runtime/time/clock.ts";
 
@@ -92,7 +93,7 @@ export class Acquisition implements Resource {
       this.#graceEnd ??= now() + timeouts.reloadGraceMs;
       if (this.#wantedBy === undefined || now() < this.#graceEnd || this.#isKept()) return;
       const what = `Code from before the reload still held ${this.#title}, so it was released for the new code.`;
-      process.emitWarning(what, "PlasmidWarning");
+      warn("PLASMID_LOCK_RELOADED", what);
       this.#giveUp();
     }
   }

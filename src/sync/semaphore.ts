@@ -1,4 +1,4 @@
-import { checkOptionsStrict, showValue } from "../base/arguments.ts";
+import { checkOptions, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
@@ -23,7 +23,7 @@ export interface SemaphoreOptions {
 const OPTION_NAMES = new OptionNames<SemaphoreOptions>("Semaphore", { permits: 1 });
 const TRY_OPTION_NAMES = OPTION_NAMES.extend("tryAcquire", {});
 const ACQUIRE_OPTION_NAMES = OPTION_NAMES.extend<SemaphoreOptions & WaitOptions>("acquire", {
-  timeout: "or Ms",
+  timeout: 1,
   signal: 1,
 });
 
@@ -47,7 +47,7 @@ export class Semaphore {
 
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
   constructor(store: Store, name: string, options: SemaphoreOptions) {
-    checkOptionsStrict(options, "{ permits: 2 }", OPTION_NAMES);
+    checkOptions(options, "{ permits: 2 }", OPTION_NAMES);
     this.permits = checkCount(options?.permits, "permits");
     this.#store = checkStore(store);
     this.name = name;
@@ -65,7 +65,7 @@ export class Semaphore {
    */
   acquire(options?: WaitOptions & { permits?: number }): Promise<Permit> {
     try {
-      checkOptionsStrict(options, "{ timeout: 5000 }", ACQUIRE_OPTION_NAMES);
+      checkOptions(options, "{ timeout: 5000 }", ACQUIRE_OPTION_NAMES);
       return acquire(this.#queue(), this.#request(options?.permits), options, Permit);
     } catch (error) {
       return Promise.reject(error);
@@ -80,7 +80,7 @@ export class Semaphore {
    * @example `using permit = gpu.tryAcquire(); // undefined if all are in use`
    */
   tryAcquire(options?: { permits?: number }): Permit | undefined {
-    checkOptionsStrict(options, "{ permits: 2 }", TRY_OPTION_NAMES);
+    checkOptions(options, "{ permits: 2 }", TRY_OPTION_NAMES);
     const request = this.#request(options?.permits);
     return tryAcquire(this.#queue(), request, Permit);
   }
