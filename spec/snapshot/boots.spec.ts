@@ -174,7 +174,7 @@ test("plasmid load names a conflict, and plasmid save keeps the file", async () 
   await save(store, path.file);
   const saved = readFileSync(path.file);
   store = rebooted(store);
-  store.put("early", { name: "n1" });
+  store.put("early", { name: "n1", pin: false });
   const { out, err } = await run(["load", path.file, "--once", "--json"]);
   expect([JSON.parse(String(out)).conflicts, err]).toEqual([["n1"], expect.stringContaining('"n1"')]);
   await run(["save", store.name, path.file]);

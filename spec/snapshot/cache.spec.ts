@@ -191,7 +191,7 @@ test.each(["before", "during"])("1,000 deletes %s a load cost no other entry", a
   expect(keys.filter((key, i) => to.has(key) !== i >= 1000)).toEqual([]);
 });
 
-test("a key stays deleted if its process, like release 0.5, has no filter of deleted keys", async () => {
+test("a key stays deleted if its deletion is missing from the filter, as after a crash", async () => {
   using path = snapshotPath();
   const [from, to] = [freshCache(), freshCache()];
   const keys = ["before", "old", "after", "other"];

@@ -359,7 +359,7 @@ test("nothing is duplicated by repeated or concurrent loads, a later file of the
   await Channel.open(store, "jobs").sendMany(numbers(600));
   new Counter(store, "served").add(5);
   const stateOf = async (of: Store) => [await valuesIn(of, "jobs"), new Counter(of, "served").value];
-  expect(await save(store, path.file)).toMatchObject({ objects: 0, counters: 1, messages: 600, left: 0 });
+  expect(await save(store, path.file)).toMatchObject({ objects: 0, counters: 1, messages: 600, skipped: 0 });
   await Promise.all([load(next, path.file), load(next, path.file), load(store, path.file)]);
   expect(await load(next, path.file)).not.toContainAnyKeys(["counters", "messages"]);
   await save(store, path.file);

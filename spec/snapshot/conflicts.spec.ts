@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { copyFileSync, readFileSync } from "node:fs";
 import { SharedMap, SharedSet } from "../../src/collections/index.ts";
-import type { Store } from "../../src/index.ts";
+import type { ObjectRef, Store } from "../../src/index.ts";
 import { load, type SnapshotProgress, save } from "../../src/snapshot/index.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
 import { fill, keptIn, putLayered, rebooted, snapshotPath, warnings } from "./support.ts";
@@ -15,7 +15,7 @@ const KINDS: Record<string, (store: Store, n: number) => unknown> = {
   "an array": (store, n) => publish(store, new Float64Array(200_000).fill(n, -1)),
   "a map with parts": (store, n) => putLayered(store, "m", n),
   "a container": (store, n) => publish(store, [store.put([store.put(n)])]),
-  "a contained object": (store, n) => store.put([publish(store, n)], { name: "outer" }),
+  "a contained object": (store, n) => store.put([publish(store, n)], { name: "outer", pin: false }),
 };
 
 test.each(Object.keys(KINDS))(
@@ -89,6 +89,23 @@ test("changes after a complete load are no conflicts when it is repeated", async
     if (i > 0) await save(store, path.file);
   }
   expect([keptIn(path.folder).length, warned.length]).toEqual([0, 0]);
+});
+
+test("repeated saves and loads don't multiply the pinned objects that have no name", async () => {
+  using path = snapshotPath();
+  let store = freshStore();
+  for (const value of [1, new Uint8Array(100_000), [store.put(2)]]) store.put(value, { pin: true });
+  store.put([store.put("photo", { pin: true })], { name: "album", pin: "name" });
+  const unnamed = () =>
+    [...store.objects()].filter(({ name, pinned, structure }) => !name && !structure && pinned.permanent);
+  await save(store, path.file);
+  store = rebooted(store);
+  for (const step of [() => {}, () => store.free("album"), () => save(store, path.file), () => {}]) {
+    await load(store, path.file);
+    expect([unnamed().length, store.getSync(store.getSync<ObjectRef[]>("album")[0]!)]).toEqual([4, "photo"]);
+    await step();
+  }
+  store.check();
 });
 
 test.each([0, 1])("a backup beside the loaded file is kept if its contents were not loaded (%d)", async more => {

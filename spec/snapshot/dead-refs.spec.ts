@@ -5,7 +5,6 @@ import { Channel } from "../../src/channel/index.ts";
 import type { SharedMap } from "../../src/collections/index.ts";
 import { FreedError, type ObjectRef, type Store } from "../../src/index.ts";
 import { load, save } from "../../src/snapshot/index.ts";
-import { saveFile } from "../../src/snapshot/save.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
 import { fill, keptIn, namesIn, putLayered, rebooted, snapshotPath, warnings } from "./support.ts";
 
@@ -23,7 +22,7 @@ test("every kind of container keeps its dead refs through two reboots, and they 
   let store = freshStore();
   const [a, b, live] = ["a", "b", "live"].map(value => store.put(value)) as [ObjectRef, ObjectRef, ObjectRef];
   const shared = store.put([a]);
-  store.put([a, live, b, a, shared], { name: "named" });
+  store.put([a, live, b, a, shared], { name: "named", pin: false });
   store.put([b, shared], { pin: true });
   putLayered(store, "users", a);
   putLayered(store, "without", a);
@@ -64,17 +63,6 @@ test("more dead refs than a store remembers all read as freed", async () => {
   for (const at of [0, -1]) expectDead(to, loaded.at(at));
 });
 
-test.each([1, 2])("a file in format %d keeps a map with a dead ref", async format => {
-  using path = snapshotPath();
-  const [from, to] = [freshStore(), freshStore()];
-  const photo = from.put("photo");
-  putLayered(from, "users", photo);
-  from.free(photo);
-  await saveFile(from, path.file, { format });
-  await load(to, path.file);
-  expectDead(to, to.getSync<Users>("users").get(1));
-});
-
 test("a cache entry keeps its dead ref", async () => {
   using path = snapshotPath();
   const options = { directory, capacity: "16MiB", lifetime: "last-close" } as const;
@@ -94,7 +82,7 @@ test.each(["save", "load"])("objects that are freed during the %s leave their co
   using path = snapshotPath();
   using warned = warnings();
   const [from, to] = [freshStore({ maxObjects: 10_000 }), freshStore({ maxObjects: 10_000 })];
-  for (const i of [0, 1, 2]) from.put([from.put(new Uint8Array(3_000_000))], { name: `child ${i}` });
+  for (const i of [0, 1, 2]) from.put([from.put(new Uint8Array(3_000_000))], { name: `child ${i}`, pin: false });
   const children = namesIn(fill(from, 1500)).map(name => from.find(name));
   from.put(children, { name: "all", pin: "name" });
   const freeing = (store: Store) => ({
@@ -114,8 +102,8 @@ test("a pending result becomes a dead ref, and everything that refers to it is r
   using warned = warnings();
   const [from, to] = [fill(freshStore(), 1), freshStore()];
   const pending = from.internals.pending.promise();
-  const shared = from.put([pending], { name: "shared" });
-  for (const name of ["first", "second"]) from.put([shared], { name });
+  const shared = from.put([pending], { name: "shared", pin: false });
+  for (const name of ["first", "second"]) from.put([shared], { name, pin: false });
   putLayered(from, "users", pending);
   await Channel.open(from, "jobs").send([pending]);
   const { incomplete, missing } = await save(from, path.file);

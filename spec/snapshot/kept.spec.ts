@@ -165,7 +165,7 @@ test("an empty file is not kept, nor one without pinned data", async () => {
   using path = snapshotPath();
   writeFileSync(path.file, "");
   const store = freshStore();
-  store.put("evictable", { name: "page" });
+  store.put("evictable", { name: "page", pin: false });
   await save(store, path.file);
   await save(rebooted(store), path.file);
   expect(readdirSync(path.folder)).toEqual(["shop.save"]);

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { decode, encode } from "../../src/codec/index.ts";
-import type { Store } from "../../src/index.ts";
+import type { PutOptions, Store } from "../../src/index.ts";
 import { ByteReader, ByteWriter } from "../../src/snapshot/format/bytes.ts";
 import { START } from "../../src/snapshot/format/save-format.ts";
 import { saveStore } from "../../src/snapshot/objects/save-store.ts";
@@ -11,6 +11,7 @@ import { openMessages } from "../../src/store/store.ts";
 import { Tensor } from "../../src/tensor/index.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { until } from "../support/until.ts";
 
 cleanUpAfterEach();
 
@@ -43,9 +44,9 @@ test("values, names, pins and refs survive a save and a load", async () => {
   from.pin(shared);
   const inner = from.put([shared, shared]);
   from.put({ inner, own: new Uint8Array(40_000).fill(7) }, { name: "outer", pin: "name" });
-  from.put(new Tensor(Int16Array.of(1, 2, 3, 4), [2, 2]), { name: "tensor" });
-  from.put("nobody could find this");
-  expect(await save(from, file)).toMatchObject({ objects: 4, skipped: 1, left: 1 });
+  from.put(new Tensor(Int16Array.of(1, 2, 3, 4), [2, 2]), { name: "tensor", pin: false });
+  using _unnamed = from.put("nobody could find this");
+  expect(await save(from, file)).toMatchObject({ objects: 4, skipped: 1 });
   expect(await load(file, to)).toBe(4);
   const outer = to.peek("outer") as { inner: typeof inner; own: Uint8Array };
   expect(outer.own).toEqual(new Uint8Array(40_000).fill(7));
@@ -64,6 +65,41 @@ test("values, names, pins and refs survive a save and a load", async () => {
   expect(pins(to)).toEqual(pins(from));
   expect(pins(to).shared!.pins).toBe(2);
   to.check();
+});
+
+test.each([1, 100_000])("loaded objects of %d bytes have the lifetimes of the saved ones", async bytes => {
+  using folder = temporaryFolder("save");
+  const file = join(folder.path, "store");
+  const [from, to] = [freshStore(), freshStore({ capacity: "4MiB" })];
+  const put = (options?: PutOptions) => from.put(bytes === 1 ? 1 : new Uint8Array(bytes), options);
+  put({ name: "named" });
+  put({ name: "evictable", pin: false });
+  put({ name: "counted", pin: true });
+  put({ pin: true });
+  const shared = put();
+  from.put([shared, put()], { name: "first" });
+  from.put([shared], { name: "second" });
+  await save(from, file);
+  await load(file, to);
+  // The loader's views of large objects hold them until a collection.
+  await until(() => {
+    to.internals.gc.collectAll();
+    return to.objects().every(({ leases }) => leases === 0);
+  });
+  const names = () => [...to.objects()].map(({ name }) => name ?? "").sort();
+  expect([names(), to.stats().evictable]).toEqual([
+    ["", "", "", "counted", "evictable", "first", "named", "second"],
+    1,
+  ]);
+  to.free("first");
+  to.free("second");
+  {
+    using pinned = to.parse(to.objects().find(({ name }) => name === undefined)!.ref);
+    to.unpin(pinned);
+  }
+  expect(names()).toEqual(["counted", "evictable", "named"]);
+  to.unpin("counted");
+  expect([names().length, to.stats().evictable]).toEqual([3, 2]);
 });
 
 test("objects on disk, and an object larger than the store, can be saved and loaded", async () => {
@@ -103,7 +139,7 @@ test("a damaged or truncated file is refused, and its damaged object never becom
   using folder = temporaryFolder("save");
   const file = join(folder.path, "store");
   const from = freshStore();
-  from.put(new Uint8Array(50_000).fill(1), { name: "bytes" });
+  from.put(new Uint8Array(50_000).fill(1), { name: "bytes", pin: false });
   from.put({ text: "value" }, { name: "text" });
   await save(from, file);
   const whole = readFileSync(file);

@@ -205,7 +205,7 @@ test("plasmid cp keeps a dead ref, and refuses a pending one", async () => {
   const photo = from.put("photo");
   putLayered(from, "users", photo);
   from.free(photo);
-  from.put([from.put([from.internals.pending.promise()])], { name: "pending" });
+  from.put([from.put([from.internals.pending.promise()])], { name: "pending", pin: false });
   expect((await run(["cp", "users", "pending", "--store", from.name, "--to", to.name])).code).toBe(1);
   expect(namesIn(to)).toEqual(["users"]);
   expect(() => to.getSync(to.getSync<Map<number, ObjectRef>>("users").get(1)!)).toThrow(FreedError);

@@ -38,7 +38,7 @@ test("save and load preserve objects, refs, collections and counters, and save r
   using path = snapshotPath();
   const file = join(path.folder, "new", "shop.save");
   let store = fill(freshStore());
-  const shared = store.put(new Uint8Array(3_000_000).fill(7), { name: "shared" });
+  const shared = store.put(new Uint8Array(3_000_000).fill(7), { name: "shared", pin: false });
   const [twice, sole] = [store.put("twice"), store.put("sole")];
   store.put({ shared, twice, sole }, { name: "first", pin: true });
   store.put({ twice }, { name: "second", pin: true });
@@ -75,6 +75,20 @@ test("load keeps newer objects unless told to replace them, and containers keep 
   expect([to.peek("a"), to.peek(to.peek<ObjectRef[]>("b")![0]!)]).toEqual(["new", "old"]);
   await load(to, path.file, { replace: true });
   expect(to.peek<string>("a")).toBe("old");
+});
+
+test("a load holds none of its objects afterwards, and a second one leaves no copies", async () => {
+  using path = snapshotPath();
+  const file = join(path.folder, "shared.save");
+  const [from, store] = [freshStore(), freshStore()];
+  using inner = from.put(new Uint8Array(1_000_000).fill(1));
+  for (const name of ["a", "b"]) from.put({ inner }, { name });
+  await save(from, file);
+  const large = () => [...store.objects()].filter(({ bytes }) => bytes >= 1_000_000).map(({ leases }) => leases);
+  for (let i = 0; i < 2; i++) {
+    await load(store, file);
+    expect(large()).toEqual([0]);
+  }
 });
 
 test("a name that is replaced throughout a save is in the file exactly once", async () => {
@@ -138,7 +152,7 @@ test.skipIf(process.platform === "win32")(
 test("a load that fails halfway is resumed, and no save replaces the file until then", async () => {
   using path = snapshotPath();
   let store = freshStore();
-  const shared = store.put("shared", { name: "shared" });
+  const shared = store.put("shared", { name: "shared", pin: false });
   for (let i = 0; i < 1500; i++) store.put([shared, store.put(i)], { name: `n${i}`, pin: "name" });
   new Counter(store, "served").add(5n);
   await save(store, path.file);
@@ -194,7 +208,7 @@ test("after a reboot, a service's file must be loaded before it is replaced", as
 test("a truncated or damaged file is refused before anything is loaded", async () => {
   using path = snapshotPath();
   const [from, to] = [fill(freshStore(), 20), freshStore()];
-  from.put(new Uint8Array(50_000), { name: "bytes" });
+  from.put(new Uint8Array(50_000), { name: "bytes", pin: false });
   new Counter(from, "served").add();
   await save(from, path.file);
   const whole = readFileSync(path.file);

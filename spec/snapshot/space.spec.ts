@@ -15,7 +15,7 @@ cleanUpAfterEach();
 
 const MIB = 2 ** 20;
 
-test.each([undefined, 2])("a save in format %p reads spilled objects, parts and messages from disk", async format => {
+test("a save reads spilled objects, parts and messages from disk", async () => {
   using path = snapshotPath();
   const from = freshStore({ capacity: "4MiB", spill: join(path.folder, "spill"), fullTimeout: 0 });
   from.put([new Uint8Array(2 * MIB).fill(1), from.put("x".repeat(MIB))], { name: "large", pin: true });
@@ -26,7 +26,7 @@ test.each([undefined, 2])("a save in format %p reads spilled objects, parts and 
       maintenanceOf(from).evict(from.parse(ref));
   const reader = from.lease(from.put(new Uint8Array(2.5 * MIB)));
   const { spilled } = from.stats();
-  expect((await saveFile(from, path.file, { format })).messages).toBe(format ? undefined : 2);
+  expect((await saveFile(from, path.file, {})).messages).toBe(2);
   expect([from.stats().spilled, spilled > 3]).toEqual([spilled, true]);
   reader.release();
   const to = freshStore();
@@ -44,10 +44,10 @@ async function mixed(): Promise<Store> {
   const store = freshStore({ capacity: "64MiB" });
   const shared = store.put(new Uint8Array(MIB));
   for (let i = 0; i < 24; i++) {
-    store.put([shared, store.put(new Uint8Array(MIB))], { name: `evictable ${i}` });
+    store.put([shared, store.put(new Uint8Array(MIB))], { name: `evictable ${i}`, pin: false });
     store.put(new Uint8Array(40_000), { name: `pinned ${i}`, pin: "name" });
   }
-  store.put(new Uint8Array(17 * MIB), { name: "evictable, and too large" });
+  store.put(new Uint8Array(17 * MIB), { name: "evictable, and too large", pin: false });
   store.put([shared, store.put([store.put(new Uint8Array(6 * MIB))])], { name: "pinned last", pin: true });
   await Channel.open(store, "jobs").send(new Uint8Array(2 * MIB));
   new Counter(store, "ids").add(5);
@@ -75,7 +75,7 @@ test("a load that is repeatedly aborted and resumed loads each pinned or evictab
   using path = snapshotPath();
   const [from, to] = [fill(freshStore({ maxObjects: 10_000 }), 1500), freshStore({ maxObjects: 10_000 })];
   const shared = from.find("n0");
-  for (let i = 0; i < 1500; i++) from.put(i % 3 === 0 ? [shared, from.put(i)] : i, { name: `e${i}` });
+  for (let i = 0; i < 1500; i++) from.put(i % 3 === 0 ? [shared, from.put(i)] : i, { name: `e${i}`, pin: false });
   await save(from, path.file);
   const seen: string[] = [];
   for (let isDone = false; !isDone; ) {

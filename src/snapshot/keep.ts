@@ -2,6 +2,7 @@
 // is kept under a name that no other contents can get, and only the user deletes it.
 
 import {
+  chmodSync,
   closeSync,
   copyFileSync,
   existsSync,
@@ -16,11 +17,12 @@ import {
 import { basename, dirname, join } from "node:path";
 import { attempt } from "../base/attempt.ts";
 import { formatBytes } from "../base/units/size-text.ts";
+import { warn } from "../base/warnings.ts";
 import { inspectorOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { SnapshotFile } from "./file.ts";
 import { isSyncRefused } from "./format/replace-file.ts";
-import { SaveFileError } from "./format/save-format.ts";
+import { FILE_MODE, SaveFileError } from "./format/save-format.ts";
 import { hasLoaded } from "./marks.ts";
 
 /** What a save has found out about the previous file before it began to write. */
@@ -75,6 +77,7 @@ export function beginKeeping(path: string, file: SnapshotFile, spare: string): b
     // Not all file systems have links, and Linux refuses one to another user's file.
     attempt(() => linkSync(path, spare));
     if (!existsSync(spare)) copyFileSync(path, spare);
+    attempt(() => chmodSync(spare, FILE_MODE));
     sync(spare);
     if (!isUnchanged()) return false;
     renameSync(spare, `${path}.${version.toString(16)}.keeping`);
@@ -104,10 +107,9 @@ export function finishKeeping(path: string, reason = "an earlier save found data
     const sizes = filesOf(path, "kept").flatMap(file => attempt(() => statSync(file).size) ?? []);
     const files = sizes.length === 1 ? "1 kept file takes" : `${sizes.length} kept files take`;
     const bytes = formatBytes(sizes.reduce((sum, size) => sum + size, 0));
-    process.emitWarning(
-      `The previous ${path} was kept as ${kept}, because ${reason}. ${files} ${bytes}. Delete those that you do not need.`,
-      "PlasmidWarning",
+    warn(
       "PLASMID_SNAPSHOT_KEPT",
+      `The previous ${path} was kept as ${kept}, because ${reason}. ${files} ${bytes}. Delete those that you do not need.`,
     );
   }
 }

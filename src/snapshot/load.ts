@@ -1,6 +1,6 @@
-import { showValue, warnOnce } from "../base/arguments.ts";
 import { attempt } from "../base/attempt.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
+import { warn, warnOnce } from "../base/warnings.ts";
 import type { Cache } from "../cache/cache.ts";
 import { cacheNameOf } from "../cache/entries.ts";
 import { isFull } from "../native/failure.ts";
@@ -47,7 +47,7 @@ export interface LoadResult extends StructureCounts {
   conflicts?: string[];
 }
 
-const OPTION_NAMES = SAVE_OPTION_NAMES.extend<LoadOptions>("load", { once: 1, replace: 1 });
+const OPTION_NAMES = SAVE_OPTION_NAMES.extend<LoadOptions>("load", { once: "boolean", replace: "boolean" });
 
 /**
  * Loads a file that `save` or `plasmid save` has written. The whole file is verified before anything is loaded. Objects
@@ -70,8 +70,6 @@ export async function load<T>(
   const { store, path } = checkArguments(target as Store, file, options, OPTION_NAMES);
   const { once = false, replace = false, signal, onProgress } = options ?? {};
   const invalid = (what: string, advice: string) => new InvalidArgumentError(what, { store: store.name }, advice);
-  for (const [name, value] of Object.entries({ once, replace }))
-    if (typeof value !== "boolean") throw invalid(`${name} is ${showValue(value)}`, "use true or false");
   if (once && replace) throw invalid("once and replace are both set", "omit replace: once never overwrites newer data");
   return await loadFile(store, path, { once, replace, signal, onProgress });
 }
@@ -116,6 +114,7 @@ function ignore(store: Store, path: string): LoadResult {
   // The store does not need the file, so it need not be readable.
   if (mark.fingerprint !== 0n && attempt(() => mark.isMismatchAt(path)))
     warnOnce(
+      "PLASMID_SNAPSHOT_REPLACED",
       `${path} was not loaded: it has been replaced, but the store "${store.name}" still exists. To restore a backup, ` +
         "destroy the store first, or load the file with the option replace. The next save keeps it under another name.",
     );
@@ -209,6 +208,8 @@ export async function loadRecords(
   const report = (objects: number) => onProgress?.({ objects, bytes: saved.progress, totalBytes });
   const objects = await saved.load(store, replace, {
     keepsExisting: !replace && !isVerbatim,
+    // Without a name to find them by, each load would add another pinned copy.
+    skipsUnnamed: hadAll && !replace,
     signal,
     onObject,
     converter,
@@ -252,5 +253,5 @@ function warnOfConflicts({ store, names, hasTakenNames }: Conflicts): void {
     `The store "${store.name}" already had other values for ${what}, so the saved ones were not loaded. ` +
     "The next save keeps the file under another name. To get them back, load it into another store, " +
     "or with the option replace, which resets all of the file's names.";
-  process.emitWarning(text, "PlasmidWarning", "PLASMID_SNAPSHOT_CONFLICT");
+  warn("PLASMID_SNAPSHOT_CONFLICT", text);
 }

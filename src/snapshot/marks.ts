@@ -3,8 +3,8 @@
 import { basename } from "node:path";
 import { arrayOver, type LiveBytes } from "../native/views.ts";
 import { xxHash32, xxHash64 } from "../runtime/values/hash.ts";
-import { randomUuid } from "../runtime/values/random.ts";
 import { inspectorOf, structuresOf } from "../store/access.ts";
+import { InternalName } from "../store/admin/internal-objects.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { PermitQueue } from "../sync/permit-queue.ts";
@@ -32,17 +32,17 @@ const JOURNAL = 3;
 const GENERATION = 2;
 const FINGERPRINT = 2;
 const SAVED_AT = 6;
+/** Where releases 0.6 to 0.8 left the fingerprint after a load with conflicts. */
 const PARTIAL_FINGERPRINT = 4;
 /** The mark of an outcome identifies the last file that was loaded completely. */
 const DIGEST = 2;
 const VERSION = 4;
-/** Indexes of 32-bit words in the marks of contents and of outcomes: `Conflicts.flags`, and a hash for release 0.6. */
+/** Index of the 32-bit word with `Conflicts.flags`, in the marks of contents and of outcomes. */
 const CONFLICTS = 6;
-const SERIES = 7;
 const BYTES = 40;
 const LOG_BYTES = 4096;
 
-const LOCK_NAME = "plasmid load";
+const LOCK_NAME: string = InternalName.load;
 /** The complete loads from stores with other names share one mark, because there may be any number of them. */
 const OTHER_STORES = "loaded other";
 const SHOWN_CHARACTERS = 64;
@@ -79,8 +79,6 @@ export class Mark implements Disposable {
   static noteOutcome(store: Store, header: StoreHeader, { digest, version = 0n }: FileId, flags: number): void {
     using mark = new Mark(store, flags === 0 && header.store !== store.name ? OTHER_STORES : outcomeName(header));
     Atomics.or(mark.#words, CONFLICTS, flags);
-    // Release 0.6 replaces a kept file if this hash repeats at the next start.
-    Atomics.store(mark.#words, SERIES, xxHash32(randomUuid()));
     mark.completed = xxHash32(`${header.generation} ${header.place}`) || 1;
     if (flags !== 0) return;
     const words = arrayOver(BigUint64Array, mark.#structure.buffer);
@@ -128,11 +126,7 @@ export class Mark implements Disposable {
 
   /** Records the fingerprint of the loaded file, or clears it if `file` is omitted. */
   noteLoaded(file?: SnapshotFile): void {
-    const words = arrayOver(BigUint64Array, this.#structure.buffer);
-    // Release 0.5 knows no conflicts, but keeps a file whose fingerprint it does not find.
-    const isPartial = file !== undefined && Boolean(wordsOf(this.#store, outcomeName(file.header()!))?.[CONFLICTS]);
-    Atomics.store(words, PARTIAL_FINGERPRINT, file?.fingerprint() ?? 1n);
-    Atomics.store(words, FINGERPRINT, isPartial ? 0n : words[PARTIAL_FINGERPRINT]!);
+    Atomics.store(arrayOver(BigUint64Array, this.#structure.buffer), FINGERPRINT, file?.fingerprint() ?? 1n);
   }
 
   /** The loaded file's fingerprint. It is 1 once cleared, as by a save, and 0 if never set, as with release 0.4. */
@@ -148,7 +142,7 @@ export class Mark implements Disposable {
     using file = SnapshotFile.open(path);
     if (file === undefined) return false;
     const { origin, generation, place } = file.header() ?? {};
-    // Release 0.4 may share the store, and writes no generation.
+    // A file that release 0.4 saved from this store has no generation.
     const isLatest =
       generation === undefined ? file.savedAt() > latestAt : generation >= latest && place === placeOf(path);
     return !(origin === inspectorOf(this.#store).id && isLatest) && file.fingerprint() !== loaded;

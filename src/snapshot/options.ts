@@ -1,5 +1,5 @@
 import { fileURLToPath } from "node:url";
-import { checkOptionsStrict, showValue } from "../base/arguments.ts";
+import { checkFunction, checkOptions, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError, StoreClosedError } from "../base/errors.ts";
 import { STORE_OF_CACHE } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
@@ -40,10 +40,9 @@ export function checkArguments(
   const path = file instanceof URL && file.protocol === "file:" ? fileURLToPath(file) : file;
   if (typeof path !== "string" || path === "" || path.includes("\0"))
     throw new InvalidArgumentError(`the file is ${showValue(file)}`, context, 'pass a path such as "shop.save"');
-  checkOptionsStrict(options, "{ signal }", names);
+  checkOptions(options, "{ signal }", names);
   const onProgress = options?.onProgress ?? undefined;
-  if (onProgress !== undefined && typeof onProgress !== "function")
-    throw new InvalidArgumentError(`onProgress is ${showValue(onProgress)}`, context, "pass a function");
+  if (onProgress !== undefined) checkFunction(onProgress, "onProgress", context);
   checkRunning(store, options);
   return { store, path };
 }

@@ -1,6 +1,7 @@
 import { attempt } from "../base/attempt.ts";
 import { PlasmidError, StoreFullError, TableFullError } from "../base/errors.ts";
 import { formatBytes } from "../base/units/size-text.ts";
+import { warn } from "../base/warnings.ts";
 import { attachmentOf, maintenanceOf } from "../store/access.ts";
 import type { OpenOptions } from "../store/options.ts";
 import { openMessages, type Store } from "../store/store.ts";
@@ -91,7 +92,7 @@ export class Room {
 
   #warn(subject: string, from: number, to: number): true {
     const what = `${subject} store "${this.#store.name}" had to grow from ${formatBytes(from)} to ${formatBytes(to)}`;
-    process.emitWarning(`${what} to load its snapshot. Raise that setting where it is opened.`, "PlasmidWarning");
+    warn("PLASMID_SNAPSHOT_GREW", `${what} to load its snapshot. Raise that setting where it is opened.`);
     return true;
   }
 }

@@ -1,6 +1,6 @@
 import { mkdirSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { warnOnce } from "../base/arguments.ts";
+import { warnOnce } from "../base/warnings.ts";
 import type { Cache } from "../cache/cache.ts";
 import { unixMs } from "../runtime/process/process.ts";
 import { inspectorOf } from "../store/access.ts";
@@ -9,7 +9,7 @@ import { saveCacheState } from "./caches/saved-state.ts";
 import { headerAt, placeOf, SnapshotFile, withFile } from "./file.ts";
 import type { ByteWriter } from "./format/bytes.ts";
 import { canonicalPath, replaceFile } from "./format/replace-file.ts";
-import { hashOfLosses, SaveFileError, type StoreHeader } from "./format/save-format.ts";
+import { FILE_MODE, hashOfLosses, SaveFileError, type StoreHeader } from "./format/save-format.ts";
 import { beginKeeping, finishKeeping, hasUnloaded, inspectPrevious, notLoaded, type Previous } from "./keep.ts";
 import { LoadState, Mark, stateOf, takeTurn } from "./marks.ts";
 import { messagesOf } from "./messages.ts";
@@ -22,7 +22,8 @@ const LISTED_NAMES = 10;
 /**
  * Writes a store's named and pinned objects, counters and channels to a file, or a cache's entries. All processes may use
  * the store meanwhile, and may save to the same file. The file is replaced atomically, and is on the disk when the promise
- * resolves. Its directory is created if necessary. If the file is being loaded, the save waits for that.
+ * resolves. Only its owner can read it. Its directory is created if necessary. If the file is being loaded, the save waits
+ * for that.
  *
  * A previous file with pinned data that this store has not loaded is kept under another name, with a warning, until you
  * delete it. If objects of the store have been damaged or lost since the previous save, that file is kept too.
@@ -32,7 +33,7 @@ const LISTED_NAMES = 10;
  * AbortedError, StoreClosedError. The previous file is then unchanged.
  * @example
  * ```ts
- * store.put({ vat: 0.19 }, { name: "settings", pin: "name" });
+ * store.put({ vat: 0.19 }, { name: "settings" });
  * const { objects, bytes } = await save(store, "features.save");
  * ```
  */
@@ -43,23 +44,20 @@ export async function save<T>(
 ): Promise<SaveResult> {
   const { store, path } = checkArguments(source as Store, file, options, SAVE_OPTION_NAMES);
   const { signal, onProgress } = options ?? {};
-  const saved = await saveFile(store, path, { signal, onProgress, isPrivate: true });
-  if (saved.missing !== undefined) warnOnce(missingText(store, saved.missing));
+  const saved = await saveFile(store, path, { signal, onProgress, createsDirectory: true });
+  if (saved.missing !== undefined) warnOnce("PLASMID_SNAPSHOT_MISSING", missingText(store, saved.missing));
   return saved;
 }
 
 export interface SaveSettings extends SnapshotOptions {
-  /** An older message format to write. Counters and channels are then omitted, as older releases cannot load them. */
-  format?: number | undefined;
-  /** Creates the directory if it is missing, and a new file that only this user can read. */
-  isPrivate?: boolean;
+  createsDirectory?: boolean;
 }
 
 export async function saveFile(owner: Store, file: string, settings: SaveSettings): Promise<SaveResult> {
-  const { signal, isPrivate } = settings;
+  const { signal, createsDirectory } = settings;
   try {
     const path = canonicalPath(file);
-    if (isPrivate) mkdirSync(dirname(path), { recursive: true });
+    if (createsDirectory) mkdirSync(dirname(path), { recursive: true });
     if (statSync(path, { throwIfNoEntry: false })?.isFile() === false)
       throw new SaveFileError(`${file} cannot be replaced, because it is not a regular file`);
     const { id } = inspectorOf(owner);
@@ -94,8 +92,7 @@ export async function saveFile(owner: Store, file: string, settings: SaveSetting
       return reason === undefined || beginKeeping(path, previous, spare);
     };
     const isOwnFile = () => headerAt(path)?.origin === id;
-    const mode = isPrivate ? 0o600 : undefined;
-    const saved = await replaceFile(path, write, { signal, beforeRename, isOwnFile, isSynced: true, mode });
+    const saved = await replaceFile(path, write, { signal, beforeRename, isOwnFile, isSynced: true, mode: FILE_MODE });
     finishKeeping(path, reason);
     if (!owner.closed) mark?.noteSaved(generation, startMs);
     return saved;
@@ -111,13 +108,12 @@ export async function writeSnapshot(
   settings: SaveSettings,
   header: Partial<StoreHeader> = { generation: 0 },
 ): Promise<SaveResult> {
-  const { format, onProgress } = settings;
+  const { onProgress } = settings;
   using store = messagesOf(owner);
   const { used, diskBytes } = store.stats();
   const saved = await saveStore(store, to, {
-    format,
     header,
-    structures: format === undefined ? structureRecords : undefined,
+    structures: structureRecords,
     cacheState: () => saveCacheState(store),
     onPause(objects) {
       onProgress?.({ objects, bytes: to.position, totalBytes: Math.max(to.position, used + diskBytes) });
@@ -126,7 +122,10 @@ export async function writeSnapshot(
   });
   onProgress?.({ objects: saved.objects, bytes: saved.bytes, totalBytes: saved.bytes });
   if (saved.incomplete !== undefined)
-    warnOnce(`In the snapshot of "${owner.name}", refs without a value became dead in ${listed(saved.incomplete)}.`);
+    warnOnce(
+      "PLASMID_SNAPSHOT_INCOMPLETE",
+      `In the snapshot of "${owner.name}", refs without a value became dead in ${listed(saved.incomplete)}.`,
+    );
   return saved;
 }
 

@@ -1,6 +1,7 @@
 import { arrayOver } from "../native/views.ts";
 import { fillRandom } from "../runtime/values/random.ts";
 import { inspectorOf, structuresOf } from "../store/access.ts";
+import { InternalName } from "../store/admin/internal-objects.ts";
 import type { Store } from "../store/store.ts";
 import { StructureKind } from "../store/structure-name.ts";
 import { COUNTER_LAYOUT, Counter, counterValueOf } from "../sync/counter.ts";
@@ -11,7 +12,7 @@ import { Mark, takeTurn } from "./marks.ts";
 import { type ChannelRecord, type CounterRecord, countRecord } from "./records.ts";
 
 /** Separate from the lock that `once` takes, because the loader may already hold that one. */
-const LOCK_NAME = "plasmid load channels and counters";
+const LOCK_NAME = `${InternalName.load} channels and counters`;
 
 /**
  * The records that come before the objects, and those after them. Both yield undefined during long stretches without a

@@ -1,4 +1,4 @@
-import { warnOnce } from "../../base/arguments.ts";
+import { warnOnce } from "../../base/warnings.ts";
 import { cacheNameOf, Entries } from "../../cache/entries.ts";
 import { type Entry, packEntry, unpackEntry } from "../../cache/entry.ts";
 import { EntryBytes } from "../../cache/entry-bytes.ts";
@@ -11,7 +11,7 @@ import { NO_REF, type ObjectRef } from "../../object/ref.ts";
 import { unixMs } from "../../runtime/process/process.ts";
 import { attachmentOf, refsOf, structuresOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import { checkState, createTableFor } from "./saved-state.ts";
+import { checkState, createTableFor, warnOfOldCache } from "./saved-state.ts";
 
 /** An upper bound on the bytes of an object's name and padding. */
 const OBJECT_OVERHEAD_BYTES = 1024;
@@ -47,15 +47,12 @@ export class SavedEntries implements Disposable {
     this.#entries = new Entries(cacheNameOf(store.name)!, { directory: segment.directory, gc: gc.mode });
     const { invalidations } = this.#entries;
     // Values of classes that this process does not know pass through unchanged.
-    valuesOf(this.#entries.store).codec.disallowUserCode();
+    valuesOf(this.#entries.store).codec.decoder.disallowUserCode();
     this.#bytes = new EntryBytes(structuresOf(this.#entries.store).segment.data);
     this.#once = once;
     this.#replace = replace;
     this.#since = once ? 0 : invalidations.sequence;
-    if (state === undefined) {
-      warnOnce("The file has no record of deletions, so deleted values may be back. Call clear() if that matters.");
-      return;
-    }
+    if (state === undefined) return;
     const tableOf = (bytes: Uint8Array) => ({ token: 0, ref: NO_REF, buffer: new Uint8Array(bytes).buffer });
     this.#shift = this.#entries.clock() - state.clock - Math.max(0, unixMs() - state.unixMs);
     this.#invalidations = new Invalidations(tableOf(state.invalidations));
@@ -127,10 +124,12 @@ export class SavedEntries implements Disposable {
   /** Repacks an entry for this cache, and returns it with its remaining lifetime in ms, or undefined to skip it. */
   #renewed(name: string, entry: Entry): { packed: unknown[]; life: number } | undefined {
     if (isFailedName(name) || this.#wasDeleted(name, entry)) return undefined;
+    if (this.#invalidations === undefined) warnOfOldCache();
     const { value, grace, key } = entry;
     const [saved, own] = [this.#invalidations!, this.#entries.invalidations];
     if (!this.#keepsTags && entry.slots.some(slot => saved.tagIndexOf(slot) !== undefined)) {
       warnOnce(
+        "PLASMID_SNAPSHOT_SKIPPED",
         `Entries with tags were not loaded into the cache "${cacheNameOf(this.#entries.store.name)}", because it is ` +
           "laid out differently. Open it with the capacity that it had when it was saved.",
       );

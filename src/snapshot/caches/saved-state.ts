@@ -3,6 +3,7 @@
  * their times are readings of its clock, so a load recreates the tables and lets the clock continue.
  */
 
+import { warnOnce } from "../../base/warnings.ts";
 import { EXPIRATIONS_NAME, expirationBytes } from "../../cache/expirations.ts";
 import { INVALIDATIONS_NAME, Invalidations, invalidationBytes, tagSlotsIn } from "../../cache/invalidations.ts";
 import { STATS_BYTES, STATS_NAME, StatsRecorder } from "../../cache/stats.ts";
@@ -43,16 +44,22 @@ export function saveCacheState(store: Store): SavedState | undefined {
   return state;
 }
 
+export function warnOfOldCache(): void {
+  const text =
+    "Release 0.2 saved this cache with no record of deletions by tag or namespace. Call clear() if it had any.";
+  warnOnce("PLASMID_SNAPSHOT_OLD_CACHE", text);
+}
+
 /**
- * Applies a file's state to the store that its entries were loaded into. If that is impossible, returns the reason.
+ * Applies a file's state to the store that its entries were loaded into unchanged. Check `obstacleTo` first.
  *
  * @throws SaveFileError, StoreFullError
  */
-export function loadCacheState(store: Store, saved: unknown): string | undefined {
+export function loadCacheState(store: Store, saved: unknown): void {
   const state = saved === undefined ? undefined : checkState(saved);
-  const obstacle = state === undefined ? "the file has no record of deletions" : obstacleTo(state, store);
   const { lead } = clockLeadOf(store);
-  if (state !== undefined && obstacle === undefined) {
+  if (state === undefined) warnOfOldCache();
+  else {
     const { clock, invalidations, expirations } = state;
     lead[0] = clock + Math.max(0, unixMs() - state.unixMs) - valuesOf(store).cachedObjects().clock();
     if (expirations !== undefined) restoreTable(store, EXPIRATIONS_NAME, expirations);
@@ -61,7 +68,6 @@ export function loadCacheState(store: Store, saved: unknown): string | undefined
   // An invalidation only affects entries with a lower sequence number.
   const table = openTable(store, INVALIDATIONS_NAME, invalidationBytes(store.stats().capacity))!;
   new Invalidations(table).advanceTo(state?.sequence ?? UNKNOWN_SEQUENCE);
-  return obstacle;
 }
 
 /** Unless the cache exists, gives it a table of the saved size, in which tags keep their slots. */
@@ -69,9 +75,14 @@ export function createTableFor(store: Store, { invalidations: { length } }: Save
   if (16 * length <= store.stats().capacity) structuresOf(store).close(openTable(store, INVALIDATIONS_NAME, length));
 }
 
-function obstacleTo({ invalidations, expirations }: SavedState, store: Store): string | undefined {
+/** Returns why the store cannot take over a file's state, without which deleted entries would be back. */
+export function obstacleTo(store: Store, saved: unknown): string | undefined {
   // Its own entries depend on the tables that it has.
-  if (openTable(store, INVALIDATIONS_NAME, 0) !== undefined) return "the cache already existed";
+  const table = openTable(store, INVALIDATIONS_NAME, 0);
+  structuresOf(store).close(table);
+  if (table !== undefined) return "the cache already exists";
+  if (saved === undefined) return undefined;
+  const { invalidations, expirations } = checkState(saved);
   const bytes = invalidations.length + (expirations?.length ?? 0);
   return 2 * bytes > store.stats().capacity ? "the capacity is too small for the record of deletions" : undefined;
 }

@@ -1,4 +1,4 @@
-import { warnOnce } from "../../base/arguments.ts";
+import { warnOnce } from "../../base/warnings.ts";
 import { BUNDLE_HEAD_BYTES, bundleOf } from "../../channel/bundle.ts";
 import { ChannelCalls } from "../../channel/calls.ts";
 import { encodeFailure, FailureTable } from "../../channel/failures.ts";
@@ -102,7 +102,7 @@ export class ChannelLoader implements Disposable {
     const channel = ChannelCalls.open(structuresOf(this.#store), this.#overflowName, { capacity });
     const [name, overflow] = [this.name, this.#overflowName].map(each => JSON.stringify(each));
     const text = `The channel ${name} has no room for all of its saved messages. The rest are in ${overflow}: requeue them from there.`;
-    warnOnce(text);
+    warnOnce("PLASMID_SNAPSHOT_OVERFLOW", text);
     return new Target(this.#store, channel, record, this.#signal);
   }
 }
@@ -159,8 +159,8 @@ class Target {
   ): Promise<Uint32Array> {
     const put = async (payloads: Uint8Array[]) => {
       const message = { inband: bundleOf(payloads), buffers: [], references: [] };
-      const wait = { timeoutMs: SPACE_TIMEOUT_MS, signal: this.#signal };
-      return held.use((await valuesOf(this.#store).writer.putAsync(message, wait, "transient")).ref);
+      const wait = { timeout: SPACE_TIMEOUT_MS, signal: this.#signal };
+      return held.use((await valuesOf(this.#store).writer.putAsync(message, wait, false)).ref);
     };
     const rows = new Uint32Array((messages.length * QueuedRow.size) / 4);
     const failures = new Map<Uint8Array, ObjectRef>();

@@ -36,7 +36,7 @@ const ABANDONED_MS = 60_000;
 export interface ReplaceSettings<T> {
   /** Aborting it removes the partial file at once, so that the process can exit. */
   signal?: AbortSignal | undefined;
-  /** The permissions if the file is new. */
+  /** The permissions of the file. Default: those of the file that it replaces. */
   mode?: number | undefined;
   /** Whether to wait until the file is on the disk. */
   isSynced?: boolean;
@@ -59,7 +59,7 @@ export function canonicalPath(path: string): string {
   }
 }
 
-/** Keeps the permissions of an existing file, and links to it. `write` may be called again. @throws system errors */
+/** Keeps the symbolic links to an existing file. `write` may be called again. @throws system errors */
 export async function replaceFile<T>(
   file: string,
   write: (writer: ByteWriter) => Promise<T>,
@@ -86,8 +86,9 @@ async function tryReplace<T>(
   const partial = join(dirname(target), `${prefix}${ownPidNamespace()}-${process.pid}-${randomUuid()}.partial`);
   // The permission model of Node.js has no fsync, so there each write waits for the disk.
   const syncsWrites = isSynced && process.permission !== undefined;
+  const permissions = mode ?? before?.mode;
   const { O_WRONLY, O_CREAT, O_EXCL, O_DSYNC } = constants;
-  const fd = openSync(partial, syncsWrites ? O_WRONLY | O_CREAT | O_EXCL | O_DSYNC : "wx", before?.mode ?? mode);
+  const fd = openSync(partial, syncsWrites ? O_WRONLY | O_CREAT | O_EXCL | O_DSYNC : "wx", permissions);
   const removeOwn = () => remove(partial);
   signal?.addEventListener("abort", removeOwn);
   try {
@@ -96,7 +97,7 @@ async function tryReplace<T>(
     const result = await write(writer);
     await writer.flush();
     // Some file systems and sandboxes allow neither change.
-    if (before !== undefined) attempt(() => chmodSync(partial, before.mode));
+    if (permissions !== undefined) attempt(() => chmodSync(partial, permissions));
     // The contents are at least as recent as this time.
     attempt(() => utimesSync(partial, startMs / 1000, startMs / 1000));
     if (isSynced && !syncsWrites) await promisify(fsync)(fd);

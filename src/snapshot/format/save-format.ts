@@ -14,6 +14,9 @@ import { xxHash64 } from "../../runtime/values/hash.ts";
 
 export const START = new TextEncoder().encode("plasmid save 1\n");
 
+/** The permissions of every file that a save writes or keeps. Like the store, it is private. */
+export const FILE_MODE = 0o600;
+
 /** Bounds the first header. Release 0.7 wrote some of up to 192 KiB. */
 export const MAX_STORE_HEADER_BYTES = 2 ** 20;
 
@@ -100,7 +103,7 @@ export function messageBytes({ inband, buffers }: ObjectHeader): number {
   return buffers.reduce((sum, length) => sum + length, inband);
 }
 
-/** No message begins with this byte, so release 0.4 loads a dead ref as an object that cannot be decoded. */
+/** Marks a dead ref. No message begins with this byte. */
 const DEAD_MARK = 0xc1;
 const DEAD_BYTES = 9;
 
@@ -157,7 +160,7 @@ export function readWord(bytes: Uint8Array, at = 0): number {
 /** `format` is the format version of the object's message. */
 export function encodeHeader(encoder: StandardWriter, header: Header, format = 1): Uint8Array {
   if (format === 1) return encoder.encode(header);
-  // Rename the key, so that an older release rejects the record instead of loading an object that it cannot decode.
+  // The key names the message's format, so that a loader rejects a record that it could not decode.
   const { inband, ...others } = header as ObjectHeader;
   return encoder.encode({ ...others, [`inband${format}`]: inband });
 }

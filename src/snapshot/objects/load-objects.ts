@@ -1,6 +1,5 @@
-import { warnOnce } from "../../base/arguments.ts";
 import { NameTakenError } from "../../base/errors.ts";
-import { isPart } from "../../codec/wire/envelope.ts";
+import { warnOnce } from "../../base/warnings.ts";
 import { ItemFlag } from "../../native/code.ts";
 import { isFull } from "../../native/failure.ts";
 import type { EncodedValue } from "../../object/item.ts";
@@ -23,6 +22,8 @@ import type { SharedRefs } from "./shared-refs.ts";
 export interface ObjectSettings {
   /** Leaves out an object whose name is taken, instead of throwing NameTakenError. */
   keepsExisting?: boolean;
+  /** Leaves out the pinned objects without a name. An object that contains one gets a copy that is not pinned. */
+  skipsUnnamed?: boolean;
   /** Ends a wait for space. */
   signal?: AbortSignal | undefined;
   /** Called with each new object. The store retains only those that are pinned or contained in another. */
@@ -84,6 +85,8 @@ export class ObjectLoader implements Disposable {
       this.#keep(header, number, copy);
     } else if (name !== undefined && keepsExisting && refsOf(this.#store).lookUp(name) !== undefined) {
       await this.#skipTaken(header, number);
+    } else if (name === undefined && this.#settings.skipsUnnamed && isPinned(header)) {
+      await this.recall(header, number);
     } else {
       const ref = await this.#put(header, this.#optionsOf(header));
       isLoaded = ref?.slot === 0 ? undefined : ref !== null;
@@ -98,8 +101,9 @@ export class ObjectLoader implements Disposable {
     const { name, bytes, start, inband, pin } = record;
     const { converter, keepsExisting, onObject } = this.#settings;
     if (name !== undefined && converter?.accepts(name)) return converter.convertSmall(name, bytes, start, inband);
+    if (name === undefined && this.#settings.skipsUnnamed) return false;
     bytes.copy(structuresOf(this.#store).segment.data, 0, start, start + inband);
-    const flags = pin | (this.#replace && name !== undefined ? ItemFlag.REPLACE : 0);
+    const flags = pin | (name === undefined ? ItemFlag.TRANSIENT : this.#replace ? ItemFlag.REPLACE : 0);
     const ref = valuesOf(this.#store).objectWriter.tryWriteSmall(inband, name, flags);
     if (ref !== undefined) onObject?.(ref);
     if (ref !== undefined) return true;
@@ -167,7 +171,8 @@ export class ObjectLoader implements Disposable {
   }
 
   #optionsOf({ name, pins = 0, pinnedByName }: ObjectHeader): PutOptions {
-    return { name, replace: name !== undefined && this.#replace, pin: pinnedByName ? "name" : pins > 0 };
+    if (name === undefined) return pinnedByName || pins > 0 ? { pin: true } : TRANSIENT;
+    return { name, replace: this.#replace, pin: pinnedByName ? "name" : pins > 0 };
   }
 
   #keep({ isContained, sole }: ObjectHeader, number: number, ref: ObjectRef | null): void {
@@ -198,8 +203,6 @@ export class ObjectLoader implements Disposable {
     const buffers = inPlace ? [] : await this.#readBuffers(header);
     const dead = header.isContained && header.name === undefined && !inPlace ? deadRefIn(inband) : undefined;
     if (dead !== undefined) return dead;
-    // A part must be freed with the last object that contains it.
-    if (options.name === undefined && !options.pin && isPart(inband)) options = TRANSIENT;
     for (;;) {
       try {
         const ref = inPlace
@@ -215,7 +218,10 @@ export class ObjectLoader implements Disposable {
         if (!isTaken && !(isFull(error) && this.isOptional)) throw error;
         if (isTaken && !this.isOptional) this.#settings.conflicts?.add(header.name!);
         if (!isTaken && this.#settings.converter === undefined)
-          warnOnce(`The store "${this.#store.name}" is full, so some saved objects that are not pinned were left out.`);
+          warnOnce(
+            "PLASMID_SNAPSHOT_SKIPPED",
+            `The store "${this.#store.name}" is full, so some saved objects that are not pinned were left out.`,
+          );
         if (isTaken && header.isContained && (!inPlace || records.position < end)) {
           options = TRANSIENT;
           continue;
@@ -227,24 +233,21 @@ export class ObjectLoader implements Disposable {
   }
 
   #wait(): WaitOptions {
-    return { timeoutMs: this.isOptional ? 0 : SPACE_TIMEOUT_MS, signal: this.#settings.signal };
+    return { timeout: this.isOptional ? 0 : SPACE_TIMEOUT_MS, signal: this.#settings.signal };
   }
 
   async #putMessage(message: EncodedValue, options: PutOptions): Promise<ObjectRef> {
-    const wait = this.#wait();
-    if (options === TRANSIENT) return (await valuesOf(this.#store).writer.putAsync(message, wait, "transient")).ref;
-    return await this.#store.putAsync(message, { ...options, ...wait });
+    return await this.#store.putAsync(message, { ...options, ...this.#wait() });
   }
 
   async #putInPlace(message: MessageLayout, options: PutOptions): Promise<ObjectRef> {
-    const isTransient = options === TRANSIENT;
     const { drafts } = valuesOf(this.#store);
-    using draft = await drafts.allocateMessageAsync({ ...message, isTransient }, options, () => this.#wait());
+    using draft = await drafts.allocateMessageAsync(message, options, () => this.#wait());
     let end = 0;
     for (const length of message.buffers) {
       const start = bufferStart(end);
       end = start + length;
-      await this.#records.fill(draft.view.subarray(start, end), this.#pace);
+      await this.#records.fill(draft.ownView.subarray(start, end), this.#pace);
     }
     await this.#records.end();
     return draft.seal();

@@ -1,9 +1,9 @@
 import { crc32 } from "node:zlib";
 import { SpillError } from "../../base/errors.ts";
 import { StandardWriter } from "../../codec/standard.ts";
-import { ENVELOPE_FORMAT, FORMAT_VERSION } from "../../codec/wire/constants.ts";
+import { FORMAT_VERSION } from "../../codec/wire/constants.ts";
 import { formatOf } from "../../codec/wire/header.ts";
-import { type Containers, type CopiedObject, isLoss, isUnreadable, ObjectCopier } from "../../copy/copy-objects.ts";
+import { type Containers, type CopiedObject, isUnreadable, ObjectCopier } from "../../copy/copy-objects.ts";
 import { ItemFlag, Mine, ObjectState, ScanFlag } from "../../native/code.ts";
 import { DATA_BYTES, Exchange, ObjectRow } from "../../native/layout.ts";
 import type { EncodedValue } from "../../object/item.ts";
@@ -42,8 +42,6 @@ export interface SaveResult extends StructureCounts {
   bytes: number;
   /** The number of objects left out: those that only a process holds, which is normal, and those in `missing`. */
   skipped: number;
-  /** @deprecated Use `skipped`. */
-  left: number;
   /**
    * What was left out because its data is lost, such as a collection without one of its parts: up to 1,000 names, ref
    * strings of unnamed objects, and `channel NAME` for messages. Absent if there are none.
@@ -54,8 +52,6 @@ export interface SaveResult extends StructureCounts {
 }
 
 export interface SaveSettings {
-  /** The newest message format to write. Messages in a later one are converted. */
-  format?: number | undefined;
   header?: Partial<StoreHeader>;
   structures?: (store: Store) => Record<"before" | "after", Iterable<StructureRecord | undefined>>;
   /** Called after the last object. Returns `EndHeader.cache`. */
@@ -97,7 +93,6 @@ export async function saveStore(store: Store, to: ByteWriter, settings: SaveSett
     objects: saver.count - saver.deadRefs,
     bytes: to.position,
     skipped: left + missing.size,
-    left: left + missing.size,
     ...saver.structureCounts,
     ...(missing.size > 0 && { missing: [...missing] }),
     ...(incomplete.size > 0 && { incomplete: [...incomplete] }),
@@ -129,26 +124,27 @@ class Saver {
   readonly incomplete = new Set<string>();
   readonly #store: Store;
   readonly #to: ByteWriter;
-  readonly #format: number;
   readonly #encoder = new StandardWriter();
   readonly #data: Buffer;
   readonly #pace: Pace;
   readonly #copier: ObjectCopier<number>;
+  /** The store's count of damaged objects, when it was last read. */
+  #quarantined: number;
   /** Names and pins of the roots that other objects contain, by id. These may be written early, with a container. */
   readonly #bindings = new Map<string, Binding>();
   /** The named ones among the contained roots. A name must not be written twice, even if it is rebound meanwhile. */
   readonly #containedByName = new Map<string, { id: string; isWritten: boolean }>();
 
-  constructor(store: Store, to: ByteWriter, { format = ENVELOPE_FORMAT, onPause }: SaveSettings) {
+  constructor(store: Store, to: ByteWriter, { onPause }: SaveSettings) {
     this.#store = store;
     this.#to = to;
-    this.#format = format;
+    this.#quarantined = store.stats().quarantinedTotal;
     const { data } = structuresOf(store).segment;
     this.#data = Buffer.from(data.buffer, data.byteOffset, data.length);
     this.#pace = new Pace(() => onPause?.(this.count - this.deadRefs));
     this.#copier = new ObjectCopier(
       store,
-      { format, sharesParts: true },
+      { sharesParts: true },
       {
         copy: object => this.#write(object),
         dead: (ref, containers, cause) => {
@@ -274,7 +270,7 @@ class Saver {
     const { byRef, counts } = structuresOf(this.#store).segment;
     const length = byRef.peek(ref);
     if (length < 0 || length === DATA_BYTES || counts[Exchange.buffers / 4] !== 0) return false;
-    if (formatOf(this.#data, 0, length) > Math.min(this.#format, FORMAT_VERSION)) return false;
+    if (formatOf(this.#data, 0, length) > FORMAT_VERSION) return false;
     const flags = rows.word(row, ObjectRow.mine);
     const pin = flags & Mine.PINNED_BY_NAME ? ItemFlag.PIN_NAME : flags & Mine.PINNED ? ItemFlag.PIN : 0;
     this.#to.used = writeSmallRecord(this.#to.buffer, this.#to.used, name, pin, {
@@ -323,9 +319,19 @@ class Saver {
       return key;
     } catch (error) {
       if (!isUnreadable(this.#store, error)) throw error;
-      if (isLoss(this.#store, held, error) && this.missing.size < MAX_REPORTED_NAMES) this.missing.add(label);
+      if (this.#isMissing(held) && this.missing.size < MAX_REPORTED_NAMES) this.missing.add(label);
       return undefined;
     }
+  }
+
+  /**
+   * Whether an object that could not be copied is a loss. One that has left the store meanwhile, such as an acknowledged
+   * message, is none, unless the copy has found it damaged.
+   */
+  #isMissing(ref: ObjectRef): boolean {
+    const before = this.#quarantined;
+    this.#quarantined = this.#store.stats().quarantinedTotal;
+    return this.#quarantined > before || this.#store.contains(ref);
   }
 
   #write({ ref, message, contained, containers, loss }: CopiedObject<number>, own?: Binding): Promise<number> {

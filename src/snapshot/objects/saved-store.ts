@@ -1,4 +1,4 @@
-import { SNIFF_BYTES } from "../../formats/file-formats.ts";
+import { SNIFF_BYTES } from "../../formats/chunks.ts";
 import { withBriefLockWaits } from "../../native/lock-waits.ts";
 import type { Store } from "../../store/store.ts";
 import type { ByteReader } from "../format/bytes.ts";
