@@ -138,6 +138,37 @@ describe("a stream", () => {
   });
 });
 
+describe("data that is not supported is not called damaged", () => {
+  /** Returns the errors for a stream in which one byte of the value `from` is `to`, for each such byte. */
+  const errorsWith = (stream: Buffer, from: number, to: number) =>
+    [...stream.keys()]
+      .filter(at => stream[at] === from)
+      .map(at => {
+        try {
+          return void fromArrow(stream.with(at, to));
+        } catch (error) {
+          return (error as Error).message;
+        }
+      });
+  const table = flechette.tableFromArrays({ x: new Float64Array(500) });
+
+  test("a tensor", () => {
+    expect(() => fromArrow(fileOf("pyarrow-tensor.bin"))).toThrow(/tensor is not supported.*\.npy/);
+  });
+
+  test("a later type", () => {
+    expect(errorsWith(Buffer.from(toArrow(table)), flechette.Type.Float, 99)).toContainEqual(
+      expect.stringMatching(/type with the id 99 of column "x" is not supported. Cast it/),
+    );
+  });
+
+  test("a later compression", () => {
+    expect(errorsWith(compressed(table), flechette.CompressionType.ZSTD, 2)).toContainEqual(
+      expect.stringMatching(/compression of the Arrow data is not supported. Write it with LZ4/),
+    );
+  });
+});
+
 describe("compressed data", () => {
   const zeros = flechette.tableFromArrays({ x: new Int32Array(77_777) });
 

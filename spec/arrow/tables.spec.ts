@@ -1,11 +1,11 @@
-import { ptr } from "bun:ffi";
 import { afterAll, beforeEach, describe, expect, test } from "bun:test";
 import * as flechette from "@uwdata/flechette";
 import * as arrow from "apache-arrow";
 import { tableOf, useArrow } from "../../src/arrow/index.ts";
 import { DecodeError, decode, Encoder, encode } from "../../src/codec/index.ts";
 import { InvalidArgumentError } from "../../src/index.ts";
-import { cleanUpAfterEach, collected, freshStore, ON_BUN } from "../store/fresh.ts";
+import { isLeased } from "../../src/native/views.ts";
+import { cleanUpAfterEach, collected, freshStore } from "../store/fresh.ts";
 import { runText, well } from "../support/program.ts";
 
 cleanUpAfterEach();
@@ -19,7 +19,7 @@ const file = await Bun.file(new URL("../data/flights-200k.arrow", import.meta.re
 const MIB = 2 ** 20;
 
 describe("a table of 200,000 flights", () => {
-  test("is read by both libraries in place, from the same shared memory", async () => {
+  test("is read by both libraries in place", async () => {
     const store = freshStore();
     const flights = arrow.tableFromIPC(file);
     const ref = store.put({ flights, year: 2001 });
@@ -27,19 +27,16 @@ describe("a table of 200,000 flights", () => {
     expect([back instanceof arrow.Table, back.numRows, year]).toEqual([true, 200_000, 2001]);
     expect(back.getChild("delay")!.toArray()).toEqual(flights.getChild("delay")!.toArray());
     expect(back.get(199_999)!.toJSON()).toEqual(flights.get(199_999)!.toJSON());
-    // Every get returns the same memory, so the memory is the store's.
     const shared = (table: arrow.Table) => table.batches[0]!.data.children.map(({ values }) => values.buffer);
-    expect(shared(store.peek(ref)!.flights)).toEqual(shared(back));
-    const isShared = (buffer: ArrayBufferLike) =>
-      ON_BUN ? buffer === shared(back)[0] : ptr(buffer as ArrayBuffer) === ptr(shared(back)[0] as ArrayBuffer);
-    expect(isShared(shared(store.peek(ref)!.flights)[0]!)).toBe(true);
+    for (const table of [back, store.peek(ref)!.flights])
+      expect(shared(table).map(isLeased)).toEqual([true, true, true]);
     expect(store.stats().leases).toBe(1);
 
     useArrow(flechette);
     const other = store.peek(ref)!.flights as unknown as flechette.Table;
     expect(other).toBeInstanceOf(flechette.Table);
     expect(other.getChild("time").toArray()).toEqual(flights.getChild("time")!.toArray());
-    expect(isShared((other.getChild("time").toArray() as Float32Array).buffer)).toBe(true);
+    expect(isLeased((other.getChild("time").toArray() as Float32Array).buffer)).toBe(true);
     const again = store.peek(store.put(other)) as flechette.Table;
     expect(again.at(7)).toEqual(other.at(7));
   });

@@ -3,7 +3,7 @@ import type { PlasmidError } from "../../src/base/errors.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
 import { isCollection } from "../../src/formats/collections.ts";
 import { entryAt, entryOf } from "../../src/formats/entry.ts";
-import { collectionJson, toJson } from "../../src/formats/to-json.ts";
+import { collectionJson, JsonLossError, toJson } from "../../src/formats/to-json.ts";
 import { isJson } from "../../src/formats/write-json.ts";
 import fc from "../support/fast-check.ts";
 import { damaged, MARK } from "./damaged-collection.ts";
@@ -98,4 +98,20 @@ test("a collection with too many parts for JSON is refused before it is decoded"
     const value = collection instanceof SharedSet ? collection : damaged(collection);
     expect(() => toJson(value, { maxValues: 1 })).toThrow("too many parts");
   }
+});
+
+test("lossless JSON refuses what it would omit, or write as null", () => {
+  const lost = [
+    ...[Number.NaN, -Infinity, Float32Array.of(Number.NaN), new Date(Number.NaN), new Blob(["x"]), [undefined]],
+    ...[
+      new Map([["a", undefined]]),
+      { [Symbol.for("a")]: 1 },
+      Object.assign([1], { a: 1 }),
+      new Intl.NumberFormat("en"),
+    ],
+  ];
+  for (const value of lost) expect(() => toJson({ value }, { isLossless: true })).toThrow(JsonLossError);
+  expect(() => [...collectionJson(SharedMap.from({ a: undefined }), { isLossless: true })]).toThrow(JsonLossError);
+  const kept = { at: new Date(0), map: new Map([[1, new Set([2n])]]), absent: undefined, error: new Error("a") };
+  expect(toJson(kept, { isLossless: true })).toBe(toJson(kept));
 });

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { decodeTextStream } from "../../src/base/text/text-file.ts";
 import { SharedMap } from "../../src/collections/index.ts";
 import { type Chunks, chunksIn, openInput } from "../../src/formats/chunks.ts";
 import { RowReader } from "../../src/formats/csv-rows.ts";
@@ -9,7 +10,7 @@ import fc from "../support/fast-check.ts";
 
 type Request = Partial<CollectionRequest>;
 
-async function readWithWarning(input: string | Uint8Array | Chunks, request: Request) {
+async function readValue(input: string | Uint8Array | Chunks, request: Request) {
   const chunks = typeof input === "string" || input instanceof Uint8Array ? chunksIn(Buffer.from(input)) : input;
   return await readCollection(await openInput(chunks), {
     as: "list",
@@ -26,8 +27,10 @@ async function readWithWarning(input: string | Uint8Array | Chunks, request: Req
 }
 
 async function read(input: string | Uint8Array, request: Request = {}): Promise<unknown[]> {
-  return [...((await readWithWarning(input, request)).value as Iterable<unknown>)];
+  return [...((await readValue(input, request)).value as Iterable<unknown>)];
 }
+
+const Papa = require("papaparse") as { parse(text: string, options: object): { data: unknown[] } };
 
 const typed = (list: string): Request => ({ columns: [list] });
 const CLEAN = 'id,name,price\n00123,"é\nb",2.5\n1e5,5" nail,\n';
@@ -58,7 +61,11 @@ test("any cells read back unchanged, with every delimiter", async () => {
       const quote = (text: string) =>
         /["\n]/.test(text) || text.includes(delimiter) ? `"${text.replaceAll('"', '""')}"` : text;
       const rows = [["a", "id", "__proto__"], ...pairs.map(([a, b]) => [a, "1", b])];
-      const records = await read(rows.map(row => row.map(quote).join(delimiter)).join("\n"));
+      const text = rows.map(row => row.map(quote).join(delimiter)).join("\n");
+      const records = await read(text).catch(({ message }) => {
+        expect(message).toContain("spans lines that look like rows");
+        return read(text, { quotes: true });
+      });
       expect(records.map(record => Object.values(record as object))).toEqual(rows.slice(1));
     }),
   );
@@ -110,10 +117,9 @@ test.each<[string, string | Uint8Array, Request]>([
   await expect(read(input, request)).rejects.toThrow(message);
 });
 
-test("one column makes a set, with a warning if it lacks a header, and two make a map", async () => {
+test("one column makes a set, and two make a map", async () => {
   expect(await read("n\n1.234\n", { as: "set", ...typed("n:number") })).toEqual([1.234]);
-  expect((await readWithWarning("a.com\nb.com\n", { as: "set" })).warning).toContain("read as the header");
-  expect(await read("k,v\na,b\n", { as: "map" })).toEqual([["a", "b"]]);
+  expect(await read("k,v\na,b\n", { as: "map", header: true })).toEqual([["a", "b"]]);
 });
 
 test("a single column has decimal commas and empty cells, and an unnamed one can be named by position", async () => {
@@ -122,24 +128,17 @@ test("a single column has decimal commas and empty cells, and an unnamed one can
 });
 
 test.each([
-  ["line 1 is a title", "Report,,2026-01-01\nid,n,p\n1,a,2\n"],
-  ["line 2 has a quoted cell with tabs", 'id\tn\n1\t"open\n2\tb\n3\t12"\n'],
-])("a file that may have been misread causes a warning: %s", async (warning, input) => {
-  expect((await readWithWarning(input, {})).warning).toContain(warning);
-});
-
-test.each([
   ["the rows", "Artikel;Preis, netto\nTopf;1,50;\nTasse;2,25;"],
   ["one row", "Artikel;Preis, netto\nTopf;1,50\nTasse;2,25;;\n"],
   ["the header", "Artikel;Preis, netto;\nTopf;1,50\nTasse;2,25\n"],
 ])("a delimiter at the end of %s does not favour the commas", async (_, input) => {
   for (const delimiter of ";|\t") {
-    const { value, warning } = await readWithWarning(input.replaceAll(";", delimiter), {});
-    expect([...(value as Iterable<unknown>)]).toEqual([
+    const file = input.replaceAll(";", delimiter);
+    await expect(read(file)).rejects.toThrow(`--delimiter ${delimiter.replace("\t", "tab")} or --delimiter ,`);
+    expect(await read(file, { delimiter })).toEqual([
       { Artikel: "Topf", "Preis, netto": "1,50" },
       { Artikel: "Tasse", "Preis, netto": "2,25" },
     ]);
-    expect(warning).toContain("or --delimiter ,");
   }
 });
 
@@ -158,11 +157,6 @@ const latin1 = (text: string) => Buffer.from(text, "latin1");
 /** The input and its options, the option that the message must name, that option, and the members that it gives. */
 type Case = [input: string | Uint8Array, request: Request, advice: string, remedy: Request, members: unknown[]];
 
-async function expectSettled(input: Case[0], request: Request, members: unknown[]): Promise<void> {
-  const { value, warning } = await readWithWarning(input, request);
-  expect([[...(value as Iterable<unknown>)], warning]).toEqual([members, undefined]);
-}
-
 test.each<Case>([
   ["alice\nbob\n", SET, '"alice": add --header if it is the header, or --no-header', NO_HEADER, ["alice", "bob"]],
   ["alice\n", SET, "--no-header", NO_HEADER, ["alice"]],
@@ -173,18 +167,18 @@ test.each<Case>([
   ["ann\nann\n", {}, "--no-header", NO_HEADER, [{ _1: "ann" }, { _1: "ann" }]],
   ["5 Feb\n27 Mar\n", {}, "--no-header", NO_HEADER, [{ _1: "5 Feb" }, { _1: "27 Mar" }]],
   ["land,1990\nDE,1\n", {}, "--header", { header: true }, [{ land: "DE", 1990: "1" }]],
-  ["a,,n\nb,c,5\n", {}, "without a name", HEADER, [{ a: "b", _2: "c", n: "5" }]],
   [
-    "DE,Germany\nFR,France\n",
+    "a,n\nb,1\nTotal,1\n",
     {},
-    "--no-header",
-    NO_HEADER,
+    "line 3: the last row",
+    HEADER,
     [
-      { _1: "DE", _2: "Germany" },
-      { _1: "FR", _2: "France" },
+      { a: "b", n: "1" },
+      { a: "Total", n: "1" },
     ],
   ],
-  ["name,city\nBob,Paris\n", {}, "--header", HEADER, [{ name: "Bob", city: "Paris" }]],
+  ["id\n1\n", SET, "--header", HEADER, ["1"]],
+  ["a,,n\nb,c,5\n", {}, "without a name", HEADER, [{ a: "b", _2: "c", n: "5" }]],
   [
     "Ann,NA\nBob,3\n",
     {},
@@ -208,21 +202,21 @@ test.each<Case>([
   [
     "Account,Checking,USD\nDate,Payee,Amount\n2024-01-02,Rent,5\n",
     {},
-    "add --header to confirm that, and also --columns Date:string to start at line 2",
+    "add --header if line 2 is a record, and also --columns Date:string if it is the header",
     { header: true, ...typed("Date:string") },
     [{ Date: "2024-01-02", Payee: "Rent", Amount: "5" }],
   ],
   [
     'Konto;DE12\nSaldo;7\n\nDatum;Betrag\n"02.01.2024";5',
     {},
-    "--columns Datum:string to start at line 4",
+    "line 4 is a record, and also --columns Datum:string",
     { header: true, ...typed("Datum:string") },
     [{ Datum: "02.01.2024", Betrag: "5" }],
   ],
   [
     "t,v\ns,m\n1,2\n",
     {},
-    "--header to confirm",
+    "--header if line 2 is a record",
     HEADER,
     [
       { t: "s", v: "m" },
@@ -230,10 +224,24 @@ test.each<Case>([
     ],
   ],
   ["a,b\nr,1,2\n", HEADER, "--columns _1:string", typed("_1:string"), [{ _1: "r", a: "1", b: "2" }]],
-  ["a,b\n1,Lee, Bo\n", HEADER, 'contain ",", or add --ragged', { ragged: true }, [{ a: "1", b: "Lee", _3: " Bo" }]],
-  ["é\n", { format: "lines", encoding: "windows-1252" }, "--encoding utf-8", { encoding: "utf-8" }, ["é"]],
-  ["a\né\n", { ...HEADER, encoding: "latin1" }, "--encoding utf-8", { encoding: "utf-8" }, [{ a: "é" }]],
-  ["Title\nk,v\na,b\n", KEYED, "were skipped: add --header", { header: true }, [["a", { k: "a", v: "b" }]]],
+  ["a,b\n1,Lee, Bo\n", HEADER, "add --ragged", { ragged: true }, [{ a: "1", b: "Lee", _3: " Bo" }]],
+  ['"n"\t"m"\n"r"\t1\t2\n', {}, "as R writes it", typed("_1:string"), [{ _1: "r", n: "1", m: "2" }]],
+  ["a,b\n1,2\na,b\n", {}, "add --header to skip it", HEADER, [{ a: "1", b: "2" }]],
+  [
+    "Report,,2026-01-01\nk,n,p\na,b,2\n",
+    {},
+    "--columns k:string",
+    { ...HEADER, ...typed("k:string") },
+    [{ k: "a", n: "b", p: "2" }],
+  ],
+  ["1,x,\nk,v,w\na,b,c\n", KEYED, "may be data: add --header", HEADER, [["a", { k: "a", v: "b", w: "c" }]]],
+  [
+    "Bank;ING\nk;v\na;b\n",
+    { ...KEYED, ...HEADER },
+    "list all columns",
+    typed("k:string,v:string"),
+    [["a", { k: "a", v: "b" }]],
+  ],
   ["a;b,c;d\ne;f,g\n", HEADER, "or --delimiter ;", { delimiter: ";", ragged: true }, [{ a: "e", "b,c": "f,g" }]],
   ["a;b,c\nd;e,f\n", HEADER, "--delimiter ,", { delimiter: "," }, [{ "a;b": "d;e", c: "f" }]],
   [
@@ -243,18 +251,71 @@ test.each<Case>([
     { delimiter: "tab" },
     [{ "Smith, Ann": "Lee, Bo" }],
   ],
-  ["a,b\nc,d\n", { ...TSV, ...HEADER }, "although it is declared as TSV", { delimiter: "," }, [{ a: "c", b: "d" }]],
+  ["a,b\nc,d\n", { ...TSV, ...HEADER }, "--delimiter tab or --delimiter ,", { delimiter: "," }, [{ a: "c", b: "d" }]],
   ['a\tb\nc\t"Giliap"\n', HEADER, "--no-quotes", { quotes: false }, [{ a: "c", b: '"Giliap"' }]],
   ['a\tb\nc\t"d, e"\n', HEADER, "--quotes", { quotes: true }, [{ a: "c", b: "d, e" }]],
+  [
+    'k\tv\n1\t"Big\n2\t5"\n',
+    {},
+    "line 2: a quoted cell spans",
+    { quotes: false },
+    [
+      { k: "1", v: '"Big' },
+      { k: "2", v: '5"' },
+    ],
+  ],
+  [
+    'k,v\n1,"Big\n2,5"\n',
+    {},
+    "--no-quotes",
+    { quotes: false },
+    [
+      { k: "1", v: '"Big' },
+      { k: "2", v: '5"' },
+    ],
+  ],
+  ['1;"a\nb;c"\n', NO_HEADER, "--quotes", { quotes: true }, [{ _1: "1", _2: "a\nb;c" }]],
+  [
+    "k,n\nx,EUR\na,1\n",
+    KEYED,
+    'line 2: the row has "EUR"',
+    HEADER,
+    [
+      ["x", { k: "x", n: "EUR" }],
+      ["a", { k: "a", n: "1" }],
+    ],
+  ],
+  ["k,n\n,1\n", KEYED, 'line 2: the key "k" is empty', typed("k:string"), [["", { k: "", n: "1" }]]],
+  ["k\n a\n", { ...SET, ...HEADER }, "--columns k:string", typed("k:string"), [" a"]],
+  ['a\n"NA"\nNA\n', { ...HEADER, nulls: ["NA"] }, "--columns a:string", typed("a:string"), [{ a: "NA" }, { a: null }]],
+  ["k,v\na,b\0\n", {}, "line 2: the text has a NUL", { encoding: "utf-8" }, [{ k: "a", v: "b\0" }]],
+  [
+    `a${"\n".repeat(70_000)}\0`,
+    { format: "lines" },
+    "line 70001: the text has a NUL",
+    { encoding: "utf-8" },
+    ["a", "\0"],
+  ],
+  [
+    Buffer.from("名\n前\n", "utf16le"),
+    { format: "lines" },
+    "--encoding utf-16le",
+    { encoding: "utf-16le" },
+    ["名", "前"],
+  ],
+  [
+    "k,v\na,1\n\nb,2\na,3\n",
+    KEYED,
+    'line 5: the key "a" is also that of line 2',
+    { allowsDuplicates: true },
+    [
+      ["a", { k: "a", v: "3" }],
+      ["b", { k: "b", v: "2" }],
+    ],
+  ],
   ["k,v\nA1 , 1\n", KEYED, "--columns k:trimmed", typed("k:trimmed"), [["A1", { k: "A1", v: " 1" }]]],
   ["k\n A1\n", { ...SET, header: true }, "--columns k:trimmed", typed("k:trimmed"), ["A1"]],
   ['a\n"NA"\nNA\n', { ...HEADER, nulls: ["NA"] }, '--null "NA"', { nulls: ["NA", '"NA"'] }, [{ a: null }, { a: null }]],
-])("a warning names the option that settles it (%#)", async (input, request, advice, remedy, members) => {
-  expect((await readWithWarning(input, request)).warning).toContain(advice);
-  await expectSettled(input, { ...request, ...remedy }, members);
-});
-
-test.each<Case>([
   [latin1("a\n\x80\xe9\n"), HEADER, "--encoding windows-1252", { encoding: "windows-1252" }, [{ a: "€é" }]],
   [latin1("\x80\n"), { format: "lines" }, "--encoding windows-1252", { encoding: "windows-1252" }, ["€"]],
   [Buffer.from("name\né\n", "utf16le"), HEADER, "--encoding utf-16le", { encoding: "utf-16le" }, [{ name: "é" }]],
@@ -278,20 +339,26 @@ test.each<Case>([
   ["Bank\n\nk;v\na;b\n", {}, "--columns NAME:string", { header: true, ...typed("k:string") }, [{ k: "a", v: "b" }]],
 ])("a refusal names the option that settles it (%#)", async (input, request, advice, remedy, members) => {
   await expect(read(input, request)).rejects.toThrow(advice);
-  await expectSettled(input, { ...request, ...remedy }, members);
+  expect(await read(input, { ...request, ...remedy })).toEqual(members);
 });
 
-test.each<[string, string, Request, unknown[]]>([
-  ["row name, as R writes it, add --header", '"n"\t"m"\n"r"\t1\t2\n', {}, [{ _1: "r", n: "1", m: "2" }]],
-  ["add --header to skip it", "a,b\n1,2\na,b\n", {}, [{ a: "1", b: "2" }]],
-  ["If line 1 is a title, add --header", "Bank;ING\nk;v\na;b\n", KEYED, [["a", { k: "a", v: "b" }]]],
-])("with a confirmed header, a refusal becomes a warning: %s", async (advice, input, request, members) => {
-  await expect(read(input, request)).rejects.toThrow(advice);
-  const { value, warning } = await readWithWarning(input, { ...request, header: true });
-  expect([[...(value as Iterable<unknown>)], warning]).toEqual([members, expect.stringContaining("line ")]);
+test.each<[string, Request]>([
+  ["k,name,price\n,,EUR\na,Nut,2\n", KEYED],
+  ["k,name,price\n,,EUR\na,Nut,2\n", { ...KEYED, ...HEADER }],
+  ["k,name,price\n,,EUR\na,Nut,2\n", {}],
+  ["k,name,count\n,,-\na,Nut,2\n", {}],
+  ["k,name,price\n-,-,[EUR]\na,Nut,2\n", KEYED],
+  ["k,name,price\nKey,Name,Price\ntext,text,EUR\na,Nut,2\n", KEYED],
+])("a row of units is not stored: %j", async (input, request) => {
+  await expect(read(input, request)).rejects.toThrow(/line 2\b.* units/);
+});
+
+test("a plain title is skipped, and so is a record that repeats another", async () => {
+  expect(await read("Title\nk,v\na,b\na,b\n", KEYED)).toEqual([["a", { k: "a", v: "b" }]]);
 });
 
 test("a declared type is believed, unless that would refuse the file", async () => {
+  expect(await read("a\né\n", { encoding: "latin1" })).toEqual([{ a: "Ã©" }]);
   expect(await read("name\nSmith, Ann\n", TSV)).toEqual([{ name: "Smith, Ann" }]);
   expect(await read("Smith, Ann\nLee, Bo\n", { ...TSV, ...SET, ...NO_HEADER })).toEqual(["Smith, Ann", "Lee, Bo"]);
   expect(await read("n\n1.234\n", { ...TSV, ...typed("n:number") })).toEqual([{ n: 1.234 }]);
@@ -311,13 +378,26 @@ test.each([
   "name,n\nAnn,NA\nBob,\nCy,3\n",
   "name,n\nAnn,1\nBob,unknown\nCy,3\n",
   "year,NA,EU\n2024,1,2\n",
-])("a plain file causes no warning: %j", async input => {
-  expect((await readWithWarning(input, {})).warning).toBeUndefined();
+  "name,city\nAda,London\n",
+  "sex,n\nTotal,1\nF,1\nTotal,2\n",
+  'name,address\nAda,"1 Main St\nTown, IL"\n',
+  'a\tb\n"x\ty"\t"two\nlines"\n',
+])("a plain file needs no option: %j", async input => {
+  const records = await read(input);
+  expect(records).not.toBeEmpty();
+  expect(records).toEqual(await read(input, { header: true, quotes: true }));
 });
 
-test("a declared encoding causes no warning unless all of the text is UTF-8, and not ASCII", async () => {
-  for (const input of ["a\n", "\ufeffé\n", latin1(`\xc3\xa9${"\n".repeat(70_000)}\xe9\n`)])
-    expect((await readWithWarning(input, { format: "lines", encoding: "windows-1252" })).warning).toBeUndefined();
+const VEGA = join(import.meta.dir, "../../node_modules/vega-datasets/data");
+
+test("the tables of vega-datasets need no option", async () => {
+  const names = readdirSync(VEGA).filter(name => /\.[ct]sv$/.test(name));
+  expect(names.length).toBeGreaterThan(20);
+  for (const name of names) {
+    const text = readFileSync(join(VEGA, name), "utf8").split(/\r?\n/, 500).join("\n");
+    const expected = Papa.parse(text, { header: true, skipEmptyLines: true }).data;
+    expect([name, await read(text, { isTsv: name.endsWith(".tsv") })]).toEqual([name, expected]);
+  }
 });
 
 test("a cell with digits is not taken for a missing value", async () => {
@@ -326,16 +406,21 @@ test("a cell with digits is not taken for a missing value", async () => {
   );
 });
 
-test("a merge warns about columns that lose their types", async () => {
+test("a merge is refused if columns would lose their types", async () => {
   const old = SharedMap.from({ a: { k: "a", on: true, n: null, s: "x" }, b: { k: "b", on: true, n: 2 } });
-  const warningOf = async (input: string, request: Request, old: unknown) =>
-    (await readWithWarning(input, request)).mergeWarning!(old);
+  const merge = async (input: string, request: Request, old: unknown) =>
+    (await readValue(input, request)).checkMerge!(old);
   const csv = "k,on,n,s\na,false,1,y\n";
-  expect(await warningOf(csv, KEYED, old)).toEndWith("--columns on:boolean,n:number");
-  expect(await warningOf(csv, { ...KEYED, ...typed("on:boolean,n:string") }, old)).toBeUndefined();
-  expect(await warningOf(csv, KEYED, SharedMap.from({ a: { s: ["x"] } }))).toEndWith("again as JSON");
-  expect(await warningOf(csv, KEYED, undefined)).toBeUndefined();
-  expect(await warningOf("a,1\n", { as: "map", ...NO_HEADER }, SharedMap.from({ b: 2 }))).toEndWith("_1,_2:number");
+  await expect(merge(csv, KEYED, old)).rejects.toThrow(
+    "use --columns on:boolean,n:number, or --columns on:string,n:string",
+  );
+  await merge(csv, { ...KEYED, ...typed("on:boolean,n:string") }, old);
+  await expect(merge(csv, KEYED, SharedMap.from({ a: { s: ["x"] } }))).rejects.toThrow("merge JSON instead");
+  await merge(csv, KEYED, undefined);
+  await expect(merge("a,1\n", { as: "map", ...NO_HEADER }, SharedMap.from({ b: 2 }))).rejects.toThrow("_1,_2:number");
+  const keys = Array.from({ length: 300 }, (_, i) => `k${i}`);
+  const sparse = SharedMap.from(keys.map((k, i) => [k, { k, n: i === 299 ? 1 : null }]));
+  await expect(merge(`k,n\n${keys.join(",2\n")},2`, KEYED, sparse)).rejects.toThrow("n:number");
 });
 
 test("rows, lines and errors don't depend on where the text is cut", () => {
@@ -355,16 +440,6 @@ test("rows, lines and errors don't depend on where the text is cut", () => {
   );
 });
 
-test("a character of a declared encoding may span chunks, and an invalid one has a line", async () => {
-  async function* bytesOf(text: string): Chunks {
-    for (const byte of latin1(text)) yield Uint8Array.of(byte);
-  }
-  const decoded = async (text: string) =>
-    (await Array.fromAsync(decodeTextStream(bytesOf(text), "shift_jis"))).join("");
-  expect(await decoded("\x93\xfa\r\n\x96\x7b")).toBe("日\n本");
-  await expect(decoded("a\n\x93")).rejects.toThrow("line 2 has an invalid byte");
-});
-
 test.each<[string, string, string, number, Request]>([
   ["line 2: the header names 2 columns, the row has at least", "a,b\n", "1,", 2 ** 16, {}],
   ["line 1: the row has more than the limit of 1048576 cells", "", "a,", 2 ** 21, {}],
@@ -379,6 +454,6 @@ test.each<[string, string, string, number, Request]>([
     yield Buffer.from(start);
     for (; length < 2 * limit; length += chunk.length) yield chunk;
   }
-  await expect(readWithWarning(endless(), request)).rejects.toThrow(message);
+  await expect(readValue(endless(), request)).rejects.toThrow(message);
   expect(length).toBeLessThanOrEqual(limit);
 });

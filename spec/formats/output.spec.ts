@@ -178,6 +178,22 @@ describe("JSON", () => {
     expect([isJson([2n]), toJson([2n])]).toEqual([false, "[2]"]);
   });
 
+  test("is exact only for arrays without holes or properties, at any length", () => {
+    for (const length of [2, 1000]) {
+      const numbers = () => Array.from({ length }, (_, i) => i / 2);
+      const holey = numbers();
+      delete holey[1];
+      expect([numbers(), Object.freeze(numbers()), { a: undefined, b: numbers() }].every(isJson)).toBe(true);
+      const named = [numbers(), [...holey], holey.slice()].map(array => Object.assign(array, { unit: "m" }));
+      const odd = [undefined, Number.NaN, Infinity, Symbol.iterator].map(last => [...numbers(), last]);
+      const tagged = Object.assign(numbers(), { [Symbol.for("unit")]: "m" });
+      for (const value of [holey, tagged, ...named, ...odd.slice(0, 3)])
+        expect(() => toJson({ value }, { isLossless: true })).toThrow("JSON");
+      for (const value of [holey, tagged, ...named, ...odd])
+        expect([isJson(value), isJson({ value })]).toEqual([false, false]);
+    }
+  });
+
   test("of plain values is formatted like JSON.stringify", () => {
     fc.assert(
       fc.property(fc.jsonValue(), fc.constantFrom(0, 2), (json, indent) => {

@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test";
 import * as arrow from "@uwdata/flechette";
 import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
-import { loadArrow, toArrow } from "../../src/formats/arrow.ts";
+import { fromArrow, loadArrow, toArrow } from "../../src/formats/arrow.ts";
 import { chunksIn, openInput } from "../../src/formats/chunks.ts";
 import { type CollectionRequest, pathOf, readCollection } from "../../src/formats/read-collection.ts";
-import { collectionLines } from "../../src/formats/to-json.ts";
+import { collectionLines, toJson } from "../../src/formats/to-json.ts";
 import fc from "../support/fast-check.ts";
 
 async function read(input: string | Uint8Array, request: Partial<CollectionRequest> = { key: "k" }) {
@@ -36,7 +36,7 @@ test("the JSON Lines of a collection read back as an equal one", async () => {
         ["set", SharedSet.from(entries.map(([key]) => key))],
         ["list", SharedList.from(entries.map(([, value]) => value))],
       ] as const) {
-        const text = [...collectionLines(collection, () => expect.unreachable())].join("");
+        const text = [...collectionLines(collection, true)].join("");
         const { members } = await read(text, { as, format: as === "list" ? "jsonLines" : undefined });
         expect(members).toEqual([...collection]);
       }
@@ -47,8 +47,7 @@ test("the JSON Lines of a collection read back as an equal one", async () => {
 test("array keys read back from JSON Lines, and from JSON if their elements exist in it", async () => {
   const element = fc.oneof(fc.string(), fc.double(), fc.bigInt(), fc.constantFrom(1, 1n, NaN));
   const keys = fc.array(fc.oneof(element, fc.array(element, { maxLength: 3 })), { maxLength: 3 });
-  const linesOf = (collection: SharedMap | SharedSet) =>
-    [...collectionLines(collection, () => expect.unreachable())].join("");
+  const linesOf = (collection: SharedMap | SharedSet) => [...collectionLines(collection, true)].join("");
   await fc.assert(
     fc.asyncProperty(keys, async keys => {
       const [map, set] = [SharedMap.from(keys.map((key, i) => [key, ["v", i]])), SharedSet.from(keys)];
@@ -57,13 +56,13 @@ test("array keys read back from JSON Lines, and from JSON if their elements exis
     }),
   );
   const entries = entriesOf(["DE", 1], ["FR"]);
-  const byField = await read('{"k":["DE",1]}\n{"k":["FR"]}\n{"k":["FR"]}');
-  expect(byField).toMatchObject({ members: entries, warning: expect.stringContaining('such as [ "FR" ] at line 3') });
+  expect((await read('{"k":["DE",1]}\n{"k":["FR"]}\n{"k":["FR"]}')).members).toEqual(entries);
   const map = SharedMap.from(entries as [Key, unknown][]);
   expect((await read(linesOf(map), { key: "k", format: "jsonLines" })).members).toEqual(entries);
   expect((await read(JSON.stringify(map), {})).members).toEqual(entries);
   expect((await read('[["DE",1],[]]', { as: "set" })).members).toEqual([["DE", 1], []]);
-  expect((await read('["DE",1]\n["FR"]', { as: "set" })).warning).toEndWith("for keys that are arrays, use jsonLines");
+  await expect(read('["DE",1]\n["FR"]', { as: "set" })).rejects.toThrow(/add --json .* arrays, use jsonLines$/);
+  expect((await read('["DE",1]\n["FR"]', { as: "set", format: "json" })).members).toEqual(["DE", 1, "FR"]);
   await expect(read('{"k":[["DE"]]}')).rejects.toThrow("a number or an array of those");
 });
 
@@ -142,8 +141,30 @@ test.each<[string | Uint8Array, string]>([
   await expect(read(input)).rejects.toThrow(advice);
 });
 
-test("a single record that looks like a wrapper around the real records causes a warning", async () => {
-  expect((await read('{"k":"page","data":[{"k":1}]}')).warning).toContain("add --path data");
+test("a single record that may wrap the real ones needs a path, or to be a line", async () => {
+  const page = '{"k":"page","data":[{"k":1}]}';
+  await expect(read(page)).rejects.toThrow("add --path data. If it is one, use jsonLines");
+  expect((await read(page, { key: "k", path: "data" })).members).toEqual(entriesOf(1));
+  expect((await read(page, { key: "k", format: "jsonLines" })).members).toEqual([["page", JSON.parse(page)]]);
+});
+
+test("different records with one key are refused, however far apart they are", async () => {
+  const lines = Array.from({ length: 20_000 }, (_, k) => `{"k":[${k}]}`);
+  const repeats = ['{"k":[15000]}', '{"k":[15000],"v":1}', '{"k":[15000]}'];
+  await expect(read(`\n${[...lines, ...repeats].join("\n")}`)).rejects.toThrow(
+    "input, line 20003: the key [ 15000 ] is also that of line 15002",
+  );
+  await expect(read('[["a",1],["a",2]]', {})).rejects.toThrow(/record 2: .* record 1, .* --allow-duplicates/);
+  expect((await read('[["a",1],["a",2]]', { allowsDuplicates: true })).members).toEqual([["a", 2]]);
+});
+
+test("a string of a table that is not UTF-8 becomes neither a record nor JSON", async () => {
+  await loadArrow();
+  const bytes = Buffer.from(toArrow(arrow.tableFromArrays({ k: ["\ufffd", "café"] }, { types: { k: arrow.utf8() } })));
+  expect((await read(bytes)).members).toEqual(entriesOf("\ufffd", "café"));
+  bytes[bytes.indexOf("é")] = 0xe9;
+  await expect(read(bytes)).rejects.toThrow("index 1: a string is not valid UTF-8");
+  expect(() => toJson(fromArrow(bytes))).toThrow("not valid UTF-8");
 });
 
 test("a path can be written as for jq", () => {

@@ -167,6 +167,9 @@ describe("invalid files", () => {
     "a negative shape": file(header.replace("1", "-1")),
     "a huge shape": file(header.replace("1,", "9007199254740991, 9007199254740991")),
   };
+  test("a later version is unsupported, not damaged", () => {
+    expect(() => fromNpy(file(header, undefined, 4))).toThrow(/format version 4.*Save it with version 1, 2 or 3/);
+  });
   test("a valid header of each version is accepted", () => {
     for (const version of [1, 2, 3]) expect(fromNpy(file(header, undefined, version)).toArray()).toEqual([0]);
   });

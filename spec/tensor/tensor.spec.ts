@@ -1,9 +1,10 @@
-import { ptr } from "bun:ffi";
 import { describe, expect, test } from "bun:test";
 import { decode, encode } from "../../src/codec/index.ts";
 import { InvalidArgumentError, type ObjectRef } from "../../src/index.ts";
+import { isLeased } from "../../src/native/views.ts";
+import { arrayOf, DTYPES } from "../../src/tensor/dtype.ts";
 import { type Nested, type Range, Tensor } from "../../src/tensor/index.ts";
-import { cleanUpAfterEach, freshStore, ON_BUN } from "../store/fresh.ts";
+import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
 import fc from "../support/fast-check.ts";
 import { runText, well } from "../support/program.ts";
 
@@ -86,6 +87,49 @@ test("sliced and transposed views agree with nested arrays", () => {
   );
 });
 
+test("a copy keeps the class of its bytes, whatever the layout", () => {
+  for (const data of [Buffer.alloc(6), new Uint8Array(6), new Uint8ClampedArray(6)]) {
+    const tensor = new Tensor(data, [2, 3]);
+    for (const view of [tensor, tensor.transpose(), tensor.slice(null, 1)])
+      expect(view.copy().data.constructor).toBe(data.constructor);
+  }
+});
+
+test("a copy has the bytes of a view's elements, for each element type and layout", () => {
+  const type = fc.constantFrom(...DTYPES.map(arrayOf), Uint8ClampedArray);
+  // Lengths on both sides of those at which the method of copying changes.
+  const axis = fc.record({ length: fc.constantFrom(1, 2, 3, 7, 8, 16, 33), gap: fc.nat(2), step: fc.nat(2) });
+  fc.assert(
+    fc.property(type, fc.array(axis, { minLength: 1, maxLength: 3 }), fc.boolean(), (type, axes, turned) => {
+      const [shape, strides] = [axes.map(({ length }) => length), [] as number[]];
+      let span = 1;
+      for (const { length, gap, step } of axes) {
+        strides.push(span * step);
+        span = span * Math.max(1, length * step) + gap;
+      }
+      const size = type.BYTES_PER_ELEMENT;
+      const bytes = new Uint8Array((span + 1) * size).map((_, i) => i % 251);
+      const whole = new Tensor(new type(bytes.buffer, size), shape, strides);
+      const view = turned ? whole.transpose() : whole;
+      const offsets = view.shape.reduce(
+        (outer, length, i) => outer.flatMap(at => Array.from({ length }, (_, n) => at + n * view.strides[i]!)),
+        [1],
+      );
+      const { data } = view.copy();
+      expect(data).toBeInstanceOf(type);
+      const expected = Buffer.concat(offsets.map(at => bytes.subarray(at * size, (at + 1) * size)));
+      expect(expected.equals(new Uint8Array(data.buffer))).toBe(true);
+    }),
+  );
+});
+
+test("the copy of a Tensor over a Buffer has its own elements", () => {
+  const pixels = Buffer.from([1, 2, 3, 4]);
+  const copy = new Tensor(pixels, [2, 2]).copy();
+  pixels.fill(0);
+  expect([...copy.data]).toEqual([1, 2, 3, 4]);
+});
+
 test("a reshaped view has the same elements in order, or is refused", () => {
   const lengths = fc.array(fc.constantFrom(1, 2, 3, 4, 6), { minLength: 1, maxLength: 4 });
   let [views, refused] = [0, 0];
@@ -158,8 +202,7 @@ describe("in a store", () => {
     const [{ weights }, again] = [store.peek(ref)!, store.peek(ref)!];
     expect(weights).toBeInstanceOf(Tensor);
     expect([weights.shape, weights.strides, weights.get(299, 199)]).toEqual([[300, 200], [1, 300], 59_999]);
-    expect(ptr(weights.data)).toBe(ptr(again.weights.data));
-    expect(weights.data.buffer === again.weights.data.buffer).toBe(ON_BUN);
+    expect([isLeased(weights.data.buffer), weights.data.buffer === again.weights.data.buffer]).toEqual([true, false]);
     expect(store.stats().leases).toBe(1);
   });
 

@@ -21,12 +21,12 @@ export type { Flechette, FlechetteOptions } from "./flechette.ts";
 let reader: Library | undefined;
 
 const OPTION_NAMES = new OptionNames<FlechetteOptions>("useArrow", {
-  useDate: 1,
-  useDecimalInt: 1,
-  useBigInt: 1,
-  useBigIntTimestamp: 1,
-  useMap: 1,
-  useProxy: 1,
+  useDate: "boolean",
+  useDecimalInt: "boolean",
+  useBigInt: "boolean",
+  useBigIntTimestamp: "boolean",
+  useMap: "boolean",
+  useProxy: "boolean",
 });
 
 /**

@@ -3,13 +3,14 @@
  * throw on large integers, strip a leading byte-order mark, and merge fields that have the same name.
  */
 
+import { isUtf8 } from "node:buffer";
 import type { Table } from "@uwdata/flechette";
 import { hasBit } from "../arrow/bits.ts";
 import { Type, type TypeInfo } from "../arrow/format.ts";
 import { partitionPoint } from "../base/arrays/binary-search.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { getOrInsertComputed } from "../runtime/values/maps.ts";
-import { dateOf, decimalOf, durationOf, intervalOf, type Scalar, timeOf, timestampOf } from "./scalars.ts";
+import { dateOf, decimalOf, durationOf, intervalOf, Scalar, timeOf, timestampOf } from "./scalars.ts";
 
 export type Cell = null | boolean | number | bigint | string | Uint8Array | Scalar | Group;
 
@@ -202,9 +203,10 @@ function slice(bytes: Buffer, start: number, end: number): Buffer {
   return bytes.subarray(start, end);
 }
 
-function utf8(bytes: Buffer, start: number, end: number): string {
+function utf8(bytes: Buffer, start: number, end: number): string | Scalar {
   checkRange(start, end, bytes.length);
-  return bytes.toString("utf8", start, end);
+  const text = bytes.toString("utf8", start, end);
+  return text.includes("\ufffd") && !isUtf8(bytes.subarray(start, end)) ? new Scalar(text, undefined) : text;
 }
 
 function checkRange(start: number, end: number, length: number): void {

@@ -1,10 +1,12 @@
 /** Input that arrives in chunks, and may be compressed. */
-import { SNIFF_BYTES } from "./file-formats.ts";
 
 export type Chunks = AsyncIterable<Uint8Array>;
 
 /** Small enough to be parsed within about a millisecond. */
 export const CHUNK_BYTES = 65_536;
+
+/** The number of leading bytes that identify a format. */
+export const SNIFF_BYTES = 16_384;
 
 export interface Input {
   /** The first bytes, from which the format can be told. */

@@ -2,12 +2,12 @@
 import { showValue } from "../base/arguments.ts";
 import { attempt } from "../base/attempt.ts";
 import { countLineBreaks } from "../base/text/text-file.ts";
-import { lastHeaderIn, SAMPLE_SIZE } from "./csv-header.ts";
+import { dataIn, lastHeaderIn, SAMPLE_SIZE } from "./csv-header.ts";
 import { isFilled, RowReader, type Syntax } from "./csv-rows.ts";
 import { DELIMITERS, delimiterOf } from "./file-formats.ts";
 import type { MemberOptions } from "./members.ts";
 
-/** An option that is undefined is guessed, with a warning if the guess is uncertain. */
+/** An option that is undefined is detected. If the file leaves it uncertain, the file is refused. */
 export interface CsvOptions extends MemberOptions {
   /** Lists such as `price:number,active:boolean`. */
   readonly columns?: readonly string[] | undefined;
@@ -27,7 +27,8 @@ export interface Dialect extends Syntax {
   readonly start: number;
   /** Whether 1.234 is known to be a fraction. */
   readonly hasDecimalPoint: boolean;
-  readonly warnings: readonly string[];
+  /** Why the delimiter or the first line is uncertain, with the options that settle it. */
+  readonly doubt: string | undefined;
 }
 
 /** Returns the character that the option `delimiter` stands for, or undefined if it is invalid. */
@@ -61,7 +62,7 @@ export function dialectOf(
   const first = candidates.toSorted(compare)[0]!;
   const isTsv = options.isTsv && declared === undefined;
   const tab = candidates[0]!;
-  // Files are also misnamed. Believe the declaration unless the import would fail, or make one column of a plain table.
+  // Files are also misnamed. Believe the declaration unless the import would fail.
   const best = isTsv && (first.fitting === 0 || isBelievable(head, tab, first, width, options)) ? tab : first;
   // A first row that nothing splits may be a title. Splitting the other rows then reports it. If the user has named
   // it, it is the only column, and its commas are text or decimal marks.
@@ -70,22 +71,40 @@ export function dialectOf(
   const start = header === false && inFile === undefined ? 0 : (rows[best.at]?.index ?? (inFile ? head.length : 0));
   const firstLine = 1 + countLineBreaks(head.slice(0, start));
 
-  const warnings: string[] = [];
-  const other = isTsv ? (best === tab ? first : tab) : (candidates.find(each => isRival(each, first)) ?? best);
-  if (other !== best && first.fitting > 0) {
-    const [used, unused] = [delimiter, other.delimiter].map(mark => option("delimiter", mark.replace("\t", "tab")));
-    const reason = isTsv ? `${best === tab ? "because" : "although"} it is declared as TSV` : "which is a guess";
-    warnings.push(`the delimiter is ${showValue(delimiter)}, ${reason}: add ${used} to confirm that, or ${unused}`);
-  }
-  const sample = () => lines.slice(0, SAMPLE_SIZE + 1).map(line => cellsOf(line, delimiter));
-  if (best.at > 0 && !(header && (best.hasShortTitle || lastHeaderIn(sample(), options) === best.at))) {
-    const advice = header
-      ? "name a column of the first line if that is the header"
-      : `add ${option("header")} to confirm that`;
-    warnings.push(`line ${firstLine} was read as the header, and the lines above it were skipped: ${advice}`);
-  }
   const hasDecimalPoint = delimiter === "," || (isTsv === true && first.fitting === 0 && fallback === ",");
-  return { delimiter, hasQuotes, isSpaced: best.isSpaced, start, firstLine, hasDecimalPoint, warnings };
+  const dialect = { delimiter, hasQuotes, isSpaced: best.isSpaced, start, firstLine, hasDecimalPoint };
+
+  const splitsColumn = best === tab && tab.fitting === 0 && first.hasNames && (width === undefined || first.hasWidth);
+  const rival = isTsv ? (splitsColumn ? first : undefined) : candidates.find(each => isRival(each, first));
+  if (rival !== undefined && first.fitting > 0) {
+    const marks = [delimiter, rival.delimiter];
+    const options = marks.map(mark => option("delimiter", mark.replace("\t", "tab"))).join(" or ");
+    return { ...dialect, doubt: `the delimiter may be ${marks.map(showValue).join(" or ")}: add ${options}` };
+  }
+  if (best.at === 0) return { ...dialect, doubt: undefined };
+  const table = lines.slice(0, best.at + SAMPLE_SIZE + 1).map(line => cellsOf(line, delimiter));
+  return { ...dialect, doubt: titleDoubt(table, best, names, options) };
+}
+
+/** Returns the advice for a header below other lines, unless those are plainly not records. */
+function titleDoubt(
+  table: readonly string[][],
+  { at, hasShortTitle }: Candidate,
+  named: readonly string[],
+  options: CsvOptions,
+): string | undefined {
+  const { header, option } = options;
+  const names = table[at]!;
+  const problem = "the lines above this header would be skipped, but may be data";
+  if (header) {
+    // A single name may also be a cell of a record.
+    const isIdentified = names.filter(isFilled).length <= new Set(named).size;
+    if (hasShortTitle || isIdentified || lastHeaderIn(table, options) === at) return undefined;
+    return `${problem}: list all columns of the header in ${option("columns")}, as NAME:string`;
+  }
+  const isTitle = (cells: readonly string[]) => cells.length < names.length || cells.filter(isFilled).length === 1;
+  const isPlain = table.slice(0, at).every(isTitle) && dataIn(names, table.slice(at + 1), options) === undefined;
+  return isPlain ? undefined : `${problem}: add ${option("header")} if they are a title`;
 }
 
 /** Approximates the trimmed cells of a row. Unlike `RowReader`, it accepts the stray quotes of a title. */
@@ -106,8 +125,6 @@ interface Candidate {
   readonly isSpaced: boolean;
   /** The number of rows that fit the header, or 0 if that has only one cell. */
   readonly fitting: number;
-  /** Whether there are rows below the header, and all fit it. */
-  readonly isRegular: boolean;
   /** Whether every row has the delimiter. */
   readonly splitsAll: boolean;
 }
@@ -135,10 +152,8 @@ function candidateOf(
   // Empty cells may be columns or padding.
   const widths = [header.length, named, filled[at]?.length];
   const hasWidth = fitting > 0 && width !== undefined && widths.includes(width);
-  // The last row may be cut off.
-  const isRegular = fitting > 1 && table.slice(0, -1).every(cells => cells.length === header.length);
   const splitsAll = table.every(cells => cells.length > 1);
-  return { delimiter, at, isRegular, splitsAll, hasShortTitle, hasNames: found === at, hasWidth, isSpaced, fitting };
+  return { delimiter, at, splitsAll, hasShortTitle, hasNames: found === at, hasWidth, isSpaced, fitting };
 }
 
 function compare(a: Candidate, b: Candidate): number {
@@ -161,9 +176,6 @@ function isBelievable(
 ): boolean {
   if (best.hasNames && !tab.hasNames) return false;
   if (tab.fitting > 0) return true;
-  // In the text of a single column, a space follows a comma, or the number of commas varies.
-  const isTable = best.isRegular && !best.isSpaced && best.hasNames;
-  if (isTable && width === undefined && options.header !== false) return false;
   const reader = new RowReader({ delimiter: "\t", hasQuotes: true, isSpaced: false, firstLine: 1 }, options.option);
   return (width ?? 1) === 1 && attempt(() => reader.read(head).every(({ cells }) => cells.length === 1)) === true;
 }

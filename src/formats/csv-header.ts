@@ -1,4 +1,4 @@
-/** The evidence for and against a row of CSV being the header. All cells are trimmed. */
+/** The evidence for and against a row of CSV being the header, or not being a record. All cells are trimmed. */
 
 type Cells = readonly string[];
 interface Options {
@@ -8,21 +8,57 @@ interface Options {
 export const MAX_TITLE_LINES = 30;
 /** How many rows are compared with the header, and how many records of a map with those that are merged into it. */
 export const SAMPLE_SIZE = 100;
+/** How many rows of units or descriptions may follow a header. */
+const MAX_CAPTION_ROWS = 3;
 /** Matches a number, date or amount, a boolean, an email address or a URL. */
 const VALUE = /^(?=.*\d)\P{L}+$|^(?:true|false)$|\S@\S|:\/\//iu;
 /** Matches the usual placeholders, which occur in columns of any type. */
 const PLACEHOLDER = /^(?:#?n\/?a|nan|null|none|-?inf|\\n|[-?.]*)$/i;
 
-/** Whether some name stands out from its column, and none resembles data. */
-export function isPlainHeader(names: Cells, rows: readonly Cells[], options: Options): boolean {
+/** Matches the label that a spreadsheet gives a row of sums. */
+export const TOTAL = /^\s*(?:(?:grand |sub)?totals?|sum|summe|gesamt)[\s:]*$/i;
+
+/** Returns a name that suggests that the row is a record, like the `rows` below it. */
+export function dataIn(names: Cells, rows: readonly Cells[], options: Options): string | undefined {
   const column = (index: number) => rows.map(cells => cells[index] ?? "");
-  return (
-    !names.some((name, i) => name !== "" && (isNull(name, options) || resemblesData(name, column(i)))) &&
-    // R and pandas leave the first column without a name.
-    names.some(
-      (name, i) => (name === "" ? i === 0 : !PLACEHOLDER.test(name)) && standsOut(name, presentCells(rows, i, options)),
-    )
+  const data = names.find((name, i) => name !== "" && (isNull(name, options) || resemblesData(name, column(i))));
+  if (data !== undefined || hasCaption(names, rows, options)) return data;
+  return names.find((name, i) => name !== "" && standsOut(name, presentCells(rows, i, options)));
+}
+
+/** Whether some name stands out from its column. R and pandas leave the first column without a name. */
+function hasCaption(names: Cells, rows: readonly Cells[], options: Options): boolean {
+  return names.some(
+    (name, i) => (name === "" ? i === 0 : !PLACEHOLDER.test(name)) && standsOut(name, presentCells(rows, i, options)),
   );
+}
+
+/**
+ * Looks for a word such as EUR above a column of values, in the first rows after a header that are unlike the others.
+ *
+ * @param isOpen whether the type of a column is undeclared
+ */
+export function unitIn(
+  rows: readonly Cells[],
+  isOpen: (column: number) => boolean,
+  options: Options,
+): { at: number; unit: string } | undefined {
+  const count = rows.findIndex(cells => cells.some(cell => VALUE.test(cell)));
+  if (count < 1 || count > MAX_CAPTION_ROWS) return undefined;
+  const below = (index: number) => presentCells(rows.slice(count), index, options);
+  for (const [at, cells] of rows.slice(0, count).entries()) {
+    if (cells.some((cell, i) => resemblesData(cell, below(i)))) return undefined;
+    // A dash is the unit of a count, but beside other cells it is a missing value.
+    const hasOnlyDashes = cells.length > 1 && cells.every(cell => /^-*$/.test(cell));
+    const isUnit = (cell: string, i: number) =>
+      isOpen(i) &&
+      (hasOnlyDashes ? cell !== "" : !isMissing(cell, options)) &&
+      below(i).length > 0 &&
+      below(i).every(other => VALUE.test(other));
+    const unit = cells.find(isUnit);
+    if (unit !== undefined) return { at, unit };
+  }
+  return undefined;
 }
 
 /** Returns the index of the last row of words before a column of values begins, or -1. Rows above it may be a title. */
@@ -36,8 +72,14 @@ export function lastHeaderIn(rows: readonly Cells[], options: Options): number {
       const cells = presentCells(below, i, options);
       return name !== "" && cells.length > 0 && !cells.some(isWord) && presentCells(above, i, options).every(isWord);
     };
-    return names.some(startsValues) && isPlainHeader(names, below, options);
+    return names.some(startsValues) && hasCaption(names, below, options) && dataIn(names, below, options) === undefined;
   });
+}
+
+/** Whether a row has values, and no other text. */
+export function hasOnlyValues(cells: Cells, options: Options): boolean {
+  const present = cells.filter(cell => !isMissing(cell, options));
+  return present.length > 0 && present.every(cell => VALUE.test(cell));
 }
 
 function isNull(cell: string, { nulls = [] }: Options): boolean {

@@ -1,15 +1,15 @@
-/** Reads records from CSV. */
+/** Reads records from CSV. Where a file can be read in two ways, the error names the options that choose one. */
 import { showValue } from "../base/arguments.ts";
 import { attempt } from "../base/attempt.ts";
 import { SharedMap } from "../collections/index.ts";
 import { uniqueNames } from "./cells.ts";
 import { Column, columnsOf } from "./csv-columns.ts";
 import { type CsvOptions, type Dialect, dialectOf } from "./csv-dialect.ts";
-import { isPlainHeader, lastHeaderIn, MAX_TITLE_LINES, SAMPLE_SIZE } from "./csv-header.ts";
+import { dataIn, hasOnlyValues, lastHeaderIn, MAX_TITLE_LINES, SAMPLE_SIZE, TOTAL, unitIn } from "./csv-header.ts";
 import { isFilled, type Row, RowReader } from "./csv-rows.ts";
 import { keyMatcher } from "./entry.ts";
 import { setOwn } from "./json-parser.ts";
-import { type InputRecord, listFields } from "./json-records.ts";
+import { type InputRecord, listFields, RecordError } from "./json-records.ts";
 import { fail } from "./members.ts";
 
 /** Characters per batch of records. A batch that survives a young collection stays in memory until a full one. */
@@ -18,8 +18,6 @@ const BATCH_LENGTH = 8192;
 const FIRST_BATCH_LENGTH = 32_768;
 
 export class CsvReader {
-  /** The first warning of each kind. */
-  readonly #warnings = new Map<string, string>();
   readonly #options: CsvOptions;
   readonly #dialect: Dialect;
   readonly #declared: [name: string, type: string][];
@@ -33,9 +31,11 @@ export class CsvReader {
   #names: string[] = [];
   readonly #columns: Column[] = [];
   #keyIndex = -1;
-  /** The header, until the first record has been read. */
-  #header: Row | undefined;
+  /** Whether the next record could show that the header has no cell for a column of row names. */
+  #mayLackName = false;
   #doubtsQuotes = false;
+  /** The latest record, if no other before it starts with a label such as Total. Null once a record has followed one. */
+  #total: Row | null | undefined;
 
   constructor(head: string, options: CsvOptions) {
     const { as, key, header } = options;
@@ -51,12 +51,10 @@ export class CsvReader {
         : dialectOf(head, this.#named, this.#width, options);
   }
 
-  get warnings(): string[] {
-    return [...this.#dialect.warnings, ...this.#warnings.values()];
-  }
-
   /** Yields an object for each row. A set gets the only cell instead, and a map without a key field both cells. */
   async *read(texts: AsyncIterable<string>): AsyncGenerator<InputRecord[]> {
+    const { doubt, firstLine } = this.#dialect;
+    if (doubt !== undefined) fail({ line: firstLine }, doubt);
     const reader = new RowReader(this.#dialect, this.#options.option);
     let skipped = this.#dialect.start;
     let [rows, taken]: [Row[], number] = [[], 0];
@@ -78,32 +76,46 @@ export class CsvReader {
     }
     yield this.#recordsOf(rows.concat(reader.end()));
     for (const { ambiguity } of this.#columns) if (ambiguity) throw ambiguity;
+    if (this.#total && this.#options.header === undefined) this.#checkTotal(this.#total);
   }
 
-  /** Warns about columns without a declared type whose values in `old` are not strings. */
+  #checkTotal(row: Row): void {
+    const [label, ...others] = row.cells.map(cell => cell.trim());
+    if (!hasOnlyValues(others, this.#options)) return;
+    const advice = `remove it, or add ${this.#options.option("header")} if it is a record`;
+    fail(row, `the last row starts with ${showValue(label)}, like a row of totals: ${advice}`);
+  }
+
+  /** @throws RecordError if a column without a declared type would put strings among values of other types in `old` */
   checkMerge(old: unknown, changes: unknown): void {
     if (!(old instanceof SharedMap && changes instanceof SharedMap)) return;
-    const keys = [...old.keys().take(SAMPLE_SIZE), ...changes.keys().take(SAMPLE_SIZE).map(keyMatcher(old))];
     const isPairs = this.#width !== undefined;
-    const lost = this.#columns.slice(isPairs ? 1 : 0).flatMap(({ name }) => {
-      if (this.#types.get(name)) return [];
-      // A merge does not need the old values, so one that cannot be decoded must not fail it.
-      const values = keys.values().map(key => attempt(() => (isPairs ? old.get(key) : old.getIn(key, name))));
-      const type = typeof (values.find(value => typeof (value ?? "") !== "string") ?? "");
-      return type === "string" ? [] : [[name, type.replace("bigint", "number")] as const];
-    });
-    const namesOf = (columns: typeof lost) => columns.map(([name]) => showValue(name)).join(", ");
-    const { objects, scalars } = Object.groupBy(lost, ([, type]) => (type === "object" ? "objects" : "scalars"));
-    if (scalars)
-      this.#warn(
-        "types",
-        `the cells of ${namesOf(scalars)} were stored as strings, unlike the existing values: merge again with ${this.#columnsWith(scalars)}`,
-      );
-    if (objects)
-      this.#warn(
-        "objects",
-        `the cells of ${namesOf(objects)} were stored as strings, because CSV has no arrays or objects like the existing values: merge these records again as JSON`,
-      );
+    const open = new Set(
+      this.#columns.slice(isPairs ? 1 : 0).flatMap(({ name }) => (this.#types.get(name) ? [] : name)),
+    );
+    const lost: [name: string, type: string][] = [];
+    // The sample stands for the records that new keys will join.
+    for (const keys of [changes.keys().map(keyMatcher(old)), old.keys().take(SAMPLE_SIZE)])
+      for (const key of keys) {
+        if (open.size === 0) break;
+        // A merge does not need the old values, so one that cannot be decoded must not fail it.
+        const record = attempt(() => old.get(key) as Record<string, unknown> | null);
+        for (const name of open) {
+          const value = isPairs ? record : record && Object.hasOwn(record, name) ? record[name] : undefined;
+          const type = typeof (value ?? "");
+          if (type !== "string" && open.delete(name)) lost.push([name, type.replace("bigint", "number")]);
+        }
+      }
+    if (lost.length === 0) return;
+    const objects = lost.filter(([, type]) => type !== "number" && type !== "boolean");
+    const columns = objects.length > 0 ? objects : lost;
+    const problem = `the cells of ${columns.map(([name]) => showValue(name)).join(", ")} are strings, unlike the existing values`;
+    const asStrings = `${this.#columnsWith(columns.map(([name]) => [name, "string"]))} to store strings`;
+    throw new RecordError(
+      objects.length > 0
+        ? `${problem}, which CSV cannot express: merge JSON instead, or use ${asStrings}`
+        : `${problem}: use ${this.#columnsWith(lost)}, or ${asStrings}`,
+    );
   }
 
   /** Formats the whole option `columns` with these types, because without a header it must list every column. */
@@ -123,8 +135,10 @@ export class CsvReader {
     for (const row of rows) {
       // In a file of one column, `""` is an empty cell. In any other, it is an empty row.
       if (this.#names.length > 1 && row.cells.length === 1 && row.cells[0] === "") continue;
-      if (this.#header !== undefined) this.#checkRowNames(this.#header, row);
       if (!this.#repeatsHeader(row)) records.push({ value: this.#valueOf(row), line: row.line });
+      this.#mayLackName = false;
+      if (this.#total !== undefined) this.#total = null;
+      else if (TOTAL.test(row.cells[0]!)) this.#total = row;
     }
     return records;
   }
@@ -135,7 +149,7 @@ export class CsvReader {
     const count = this.#width ?? first.cells.length;
     this.#setNames(names.length > 0 ? names : Array.from({ length: count }, (_, i) => `_${i + 1}`));
     this.#checkColumns(first, "the input", `. List all columns, in their order, with ${option("columns")}`);
-    this.#doubtsQuotes = quotes === undefined && this.#isTabbed();
+    this.#doubtsQuotes = quotes === undefined;
   }
 
   #readHeader(row: Row, sample: readonly Row[]): void {
@@ -157,20 +171,39 @@ export class CsvReader {
       "the header",
       `. ${this.#titleAdvice()}. ${others}. If it is split wrongly, add ${option("delimiter")}`,
     );
-    this.#header = row;
-    this.#doubtsQuotes = quotes === undefined && row.quoted === undefined && this.#isTabbed();
-    if (header || this.#named.length > 0) return;
-    const rows = [row, ...sample].map(({ cells }) => cells.map(cell => cell.trim()));
-    const at = lastHeaderIn(rows, this.#options);
-    const name = rows[at]?.find(name => name !== "" && !rows.slice(0, at).some(cells => cells.includes(name)));
-    if (at > 0 && name !== undefined) {
-      const other = `line ${sample[at - 1]!.line}`;
-      const advice = `add ${option("header")} to confirm that, and also ${option("columns", `${name}:string`)} to start at ${other}`;
-      this.#warn("header", `line ${row.line} was read as the header, although ${other} looks like one: ${advice}`);
+    this.#mayLackName = row.cells.length === this.#names.length && this.#width === undefined;
+    this.#doubtsQuotes = quotes === undefined && row.quoted === undefined;
+    if (!header) this.#checkHeader(row, names, sample, choice);
+  }
+
+  /** Refuses a first row that may not be the header, and a second one that may belong to it. */
+  #checkHeader(row: Row, names: readonly string[], sample: readonly Row[], choice: string): void {
+    const options = this.#options;
+    const { option } = options;
+    // A row that is too wide or repeats the header has an error of its own, which says more.
+    const end = sample.findIndex(row => this.#widthOf(row) > names.length || this.#equalsHeader(row));
+    if (end >= 0 && !options.ragged && this.#width === undefined) return;
+    const below = sample.map(({ cells }) => cells.map(cell => cell.trim()));
+    if (this.#named.length === 0) {
+      const rows = [names, ...below];
+      const at = lastHeaderIn(rows, options);
+      const name = rows[at]?.find(name => name !== "" && !rows.slice(0, at).some(cells => cells.includes(name)));
+      if (at > 0 && name !== undefined) {
+        const other = `line ${sample[at - 1]!.line}`;
+        const advice = `add ${option("header")} if ${other} is a record, and also ${option("columns", `${name}:string`)} if it is the header. If it has units, remove it`;
+        fail(row, `the header may be this line or ${other}: ${advice}`);
+      }
+      // A set or a map of pairs does not store the names, so a wrong guess would leave no trace.
+      if (this.#width !== undefined) fail(row, `the row may be the header or data${listFields(names)}: ${choice}`);
+      const data = dataIn(names, below, options);
+      if (data !== undefined) fail(row, `the header resembles data, because it has ${showValue(data)}: ${choice}`);
     }
-    // A set or a map of pairs does not store the names, so a wrong guess would leave no trace.
-    if (this.#width !== undefined || !isPlainHeader(names, rows.slice(1), this.#options))
-      this.#warn("header", `line ${row.line} was read as the header, but may be data${listFields(names)}: ${choice}`);
+    const { at, unit } = unitIn(below, i => !this.#types.get(this.#columns[i]?.name ?? ""), options) ?? {};
+    if (at !== undefined)
+      fail(
+        sample[at]!,
+        `the row has ${showValue(unit)} above a column of values, like a row of units: remove it, or add ${option("header")} if it is a record`,
+      );
   }
 
   /** Databases write TSV without quoting, so its quotes may be text. A single column may only seem to be TSV. */
@@ -208,46 +241,33 @@ export class CsvReader {
       );
   }
 
-  /** R's `write.table` gives the column of row names no cell in the header. */
-  #checkRowNames(header: Row, { cells, line }: Row): void {
-    const { header: isConfirmed, ragged, option } = this.#options;
-    this.#header = undefined;
-    const isOneShort = header.cells.length === this.#names.length && cells.length === this.#names.length + 1;
-    if (!isOneShort || !isFilled(cells.at(-1)!) || ragged || this.#width !== undefined) return;
-    if (!isConfirmed)
-      this.#failWidth(
-        { line },
-        cells.length,
-        `. If the first cell is a row name, as R writes it, add ${option("header")}`,
-      );
-    this.#setNames(["", ...this.#names]);
-    const confirmation = `use ${this.#columnsWith([["_1", "string"]])} to confirm that`;
-    const others = `quote cells that contain ${showValue(this.#dialect.delimiter)}, or add ${option("ragged")} to store the last cell as "_${cells.length}"`;
-    this.#warn(
-      "row names",
-      `line ${line} has one cell more than the header, so the first cell of each row was stored as "_1", like R's row names: ${confirmation}. Otherwise, ${others}`,
-    );
+  #equalsHeader(row: Row): boolean {
+    const names = this.#names;
+    if (names.length === 1 || row.cells[1]?.trim() !== names[1]) return false;
+    // Concatenated files also have a byte-order mark here.
+    const cells = row.cells.map(cell => cell.replace(/^\ufeff"(.*)"$/, "$1").trim());
+    return names.every((name, i) => name === cells[i]) && !cells.slice(names.length).some(isFilled);
   }
 
   #repeatsHeader(row: Row): boolean {
     const { header, option } = this.#options;
-    const names = this.#names;
-    if (header === false || names.length === 1 || row.cells[1]?.trim() !== names[1]) return false;
-    // Concatenated files also have a byte-order mark here.
-    const cells = row.cells.map(cell => cell.replace(/^\ufeff"(.*)"$/, "$1").trim());
-    if (names.some((name, i) => name !== cells[i]) || cells.slice(names.length).some(isFilled)) return false;
+    if (header === false || !this.#equalsHeader(row)) return false;
     if (!header)
       fail(row, `the header is repeated: add ${option("header")} to skip it, or ${option("no-header")} if it is data`);
-    this.#warn("repeated", `line ${row.line} repeats the header, so it was skipped, like any later repetition`);
     return true;
   }
 
+  /** The number of cells, without the empty ones after the last column. */
+  #widthOf({ cells }: Row): number {
+    const { length } = this.#names;
+    return cells.length <= length ? cells.length : Math.max(length, cells.findLastIndex(isFilled) + 1);
+  }
+
   #valueOf(row: Row): unknown {
-    const { cells, line } = row;
+    const { cells } = row;
     const { header, ragged, option } = this.#options;
     const names = this.#names;
-    const count =
-      cells.length <= names.length ? cells.length : Math.max(names.length, cells.findLastIndex(isFilled) + 1);
+    const count = this.#widthOf(row);
     // A set or a pair has no place for further cells.
     if (count !== names.length && (!ragged || count > (this.#width ?? count))) this.#failWidth(row, cells.length);
     if (count > this.#columns.length) this.#addColumns(count);
@@ -259,10 +279,10 @@ export class CsvReader {
       if (!names[i]) {
         if (cells[i] === "") continue;
         // R and pandas leave the first column without a name.
-        if (i > 0 && header === undefined && this.#named.length === 0 && !this.#warnings.has("unnamed"))
-          this.#warn(
-            "unnamed",
-            `line ${line} has a cell in a column without a name, which was named "_${i + 1}": add ${option("header")} to confirm that. ${this.#titleAdvice()}`,
+        if (i > 0 && i < names.length && header === undefined && this.#named.length === 0)
+          fail(
+            row,
+            `a column without a name has a cell: add ${option("header")} to name it "_${i + 1}". ${this.#titleAdvice()}`,
           );
       }
       setOwn(record, this.#columns[i]!.name, this.#cellOf(row, i));
@@ -275,19 +295,23 @@ export class CsvReader {
     const column = this.#columns[index]!;
     if (this.#nulls.size > 0 && this.#isNull(row, index)) return null;
     const value = column.convert(cell, row.line);
-    if (
-      index === this.#keyIndex &&
-      typeof value === "string" &&
-      value.trim().length < value.length &&
-      !this.#warnings.has("key")
-    ) {
-      const advice = `give the column the type trimmed, as in ${column.asType("trimmed")}`;
-      this.#warn(
-        "key",
-        `line ${row.line} has the key ${showValue(value)}, which a lookup without the spaces will miss: ${advice}`,
-      );
-    }
+    if (index === this.#keyIndex && typeof value === "string" && (value === "" || value.trim().length < value.length))
+      this.#checkKey(row, value, column);
     return value;
+  }
+
+  #checkKey(row: Row, key: string, column: Column): void {
+    if (this.#types.get(column.name) === "string") return;
+    const keep = `${column.asType("string")} to keep it`;
+    if (!isFilled(key))
+      fail(
+        row,
+        `the key ${showValue(column.name)} is empty, as in a row of units or totals: remove the row, or use ${keep}`,
+      );
+    fail(
+      row,
+      `the key ${showValue(key)} has spaces, which a lookup would miss: use ${column.asType("trimmed")}, or ${keep}`,
+    );
   }
 
   /** R and PostgreSQL quote a string that equals their marker, such as NA for Namibia. */
@@ -296,24 +320,47 @@ export class CsvReader {
     if (!quoted?.[index]) return this.#nulls.has(text);
     if (this.#nulls.has(`"${text}"`)) return true;
     if (!this.#nulls.has(text)) return false;
-    if (!this.#columns[index]!.isText) return true;
-    const advice = `if it is null too, add ${this.#options.option("null", `"${text}"`)}`;
-    this.#warn("null", `line ${line} has ${showValue(text)} in quotes, which was stored as a string: ${advice}`);
-    return false;
+    const column = this.#columns[index]!;
+    if (this.#types.get(column.name)) return !column.isText;
+    const advice = `add ${this.#options.option("null", `"${text}"`)} if it is null, or use ${column.asType("string")} if it is text`;
+    return fail({ line }, `${showValue(text)} marks a missing value, but is in quotes here: ${advice}`);
   }
 
-  #checkQuotes({ cells, quoted, line }: Row): void {
-    // A doubled quote shows that the cell was quoted on purpose, unless a stray quote has swallowed rows.
-    const doubtful = cells.filter((cell, i) => quoted![i] && (!cell.includes('"') || /[\r\n]/.test(cell)));
-    const swallows = doubtful.some(cell => cell.includes("\t") && /[\r\n]/.test(cell));
-    const kind = swallows ? "with tabs and line breaks, which may be rows" : "whose quotes were removed";
-    if (doubtful.length === 0 || this.#warnings.has(kind)) return;
+  /** Refuses a row that would also be valid if its quotes were text. */
+  #checkQuotes(row: Row): void {
+    const { delimiter, isSpaced } = this.#dialect;
+    const isTabbed = this.#isTabbed();
+    for (const [i, cell] of row.cells.entries()) {
+      if (!row.quoted![i]) continue;
+      const hasLines = cell.includes("\n") || cell.includes("\r");
+      if (hasLines && cell.includes(delimiter)) {
+        const isProse = !isSpaced && cell.includes(`${delimiter} `);
+        if (isTabbed || (!isProse && this.#hasWholeRows(row)))
+          this.#failQuotes(row, "a quoted cell spans lines that look like rows, so its quotes may be stray ones");
+      }
+      // A doubled quote shows that a cell was quoted on purpose. So does a tab or line break that would spoil the row.
+      if (
+        isTabbed &&
+        !cell.includes('"') &&
+        (this.#options.ragged || !/[\t\r\n]/.test(cell) || this.#hasWholeRows(row))
+      )
+        this.#failQuotes(row, `the cell ${showValue(cell)} is in quotes, which are text in many TSV files`);
+    }
+  }
+
+  /** Whether each line of a row has a cell for each column. */
+  #hasWholeRows({ cells }: Row): boolean {
+    const { delimiter } = this.#dialect;
+    const lines = cells.join(delimiter).split(/[\r\n]+/);
+    return lines.every(line => line.split(delimiter).length === this.#names.length);
+  }
+
+  #failQuotes(row: Row, problem: string): never {
     const { option } = this.#options;
-    const advice = `add ${option("no-quotes")} if quotes are ordinary text, or else ${option("quotes")}`;
-    this.#warn(kind, `line ${line} has a quoted cell ${kind}: ${advice}`);
+    fail(row, `${problem}: add ${option("no-quotes")} if quotes are ordinary text, or else ${option("quotes")}`);
   }
 
-  #failWidth(row: { line: number }, count: number | string, hint = ""): never {
+  #failWidth(row: { line: number }, count: number | string): never {
     const { header, option } = this.#options;
     const { delimiter, firstLine } = this.#dialect;
     const source =
@@ -325,16 +372,17 @@ export class CsvReader {
     const ragged = this.#width === undefined ? `add ${option("ragged")} if rows may differ, or ` : "";
     const advice = `${ragged}check ${option("delimiter")} and ${option("no-quotes")}, or quote cells that contain ${showValue(delimiter)}`;
     const title = header !== false && row.line < firstLine + MAX_TITLE_LINES ? `. ${this.#titleAdvice()}` : "";
-    fail(row, `${source} ${this.#names.length} columns, the row has ${count}: ${advice}${title}${hint}`);
+    // R's `write.table` gives the column of row names no cell in the header.
+    const rowNames =
+      this.#mayLackName && count === this.#names.length + 1
+        ? `. If the first cell is a row name, as R writes it, use ${this.#columnsWith([["_1", "string"]])}`
+        : "";
+    fail(row, `${source} ${this.#names.length} columns, the row has ${count}: ${advice}${title}${rowNames}`);
   }
 
   #titleAdvice(): string {
     const { option } = this.#options;
     const options = `${option("header")} and ${option("columns", "NAME:string")}`;
     return `If line ${this.#dialect.firstLine} is a title, add ${options} with a name that only the header has`;
-  }
-
-  #warn(kind: string, warning: string): void {
-    if (!this.#warnings.has(kind)) this.#warnings.set(kind, warning);
   }
 }

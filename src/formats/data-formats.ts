@@ -1,9 +1,6 @@
 import { decodeText } from "../base/text/text-file.ts";
 import { encodePieces } from "../codec/encode.ts";
-import { EncodeError, encode, type MessageFormat } from "../codec/index.ts";
-import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
-import type { StoredFormat } from "../codec/wire/header.ts";
-import type { Destination } from "../codec/wire/parts.ts";
+import { encode } from "../codec/index.ts";
 import type { TensorData } from "../tensor/dtype.ts";
 import { fromNpy, Tensor, toNpy } from "../tensor/index.ts";
 import { npyPieces } from "../tensor/npy.ts";
@@ -44,32 +41,6 @@ export const isNumeric = (value: unknown): value is TensorData =>
   ArrayBuffer.isView(value) && !(value instanceof DataView);
 const utf8 = new TextEncoder();
 
-/** A reader that knows only version 1 of collections. */
-const EARLIER_RELEASE: Destination = { store: "", allowsEnvelope: false };
-
-function piecesForEarlierRelease(value: unknown, format: MessageFormat): Pieces | Promise<Pieces> {
-  try {
-    return encodePieces(value, format, EARLIER_RELEASE);
-  } catch (error) {
-    if (!(error instanceof EncodeError)) throw error;
-    // Version 1 has no array keys. A reader of this release can still use the result.
-    return encodePieces(value, format);
-  }
-}
-
-/** Plasmid's own encoding. Writes for a reader of the given format, without an envelope, and reads every format. */
-export function encodedFormat(readerFormat: StoredFormat): DataFormat {
-  const format = readerFormat === 1 ? 1 : 2;
-  return {
-    name: "encoded",
-    type: "application/x-plasmid",
-    fits: () => true,
-    write: value => encode(value, { format }),
-    pieces: value => (readerFormat === ENVELOPE_FORMAT ? encodePieces : piecesForEarlierRelease)(value, format),
-    read: readEncoded,
-  };
-}
-
 /** All formats, in order of preference. */
 export const DATA_FORMATS: readonly DataFormat[] = [
   { name: "raw", type: "application/octet-stream", fits: isBinary, write: bytesOf, read: body => body },
@@ -103,6 +74,12 @@ export const DATA_FORMATS: readonly DataFormat[] = [
     pieces: value => toArrowPieces(value as Parameters<typeof toArrow>[0]),
     read: body => fromArrow(body),
   },
-  // Whoever reads a file or a response may run an earlier release.
-  encodedFormat(1),
+  {
+    name: "encoded",
+    type: "application/x-plasmid",
+    fits: () => true,
+    write: value => encode(value),
+    pieces: encodePieces,
+    read: readEncoded,
+  },
 ];

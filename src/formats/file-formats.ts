@@ -1,6 +1,8 @@
 import { attempt } from "../base/attempt.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
 import { decoderOf, decodeText, encodingOf } from "../base/text/text-file.ts";
 import { DecodeError } from "../codec/wire/errors.ts";
+import { SNIFF_BYTES } from "./chunks.ts";
 import type { DataFormat } from "./data-formats.ts";
 import { isJsonText, startsAsJsonLines } from "./parse-json.ts";
 
@@ -16,9 +18,6 @@ interface FileFormat {
   /** A shell command that converts or unpacks the file. Words in capitals are placeholders. */
   readonly command?: string;
 }
-
-/** The number of leading bytes that identify a format. */
-export const SNIFF_BYTES = 16_384;
 
 const python = (code: string, args: string) => `python -c 'import sys, ${code}' ${args}`;
 
@@ -148,6 +147,11 @@ function adviceFor(
     return command === undefined ? `it is ${name}` : `it is ${name}. Unpack it first: ${command}`;
   if (command !== undefined) return `it is ${name}. Convert it, then ${howToRead(readAs)}: ${command}`;
   return readAs === given ? undefined : `it is ${name}: ${howToRead(readAs)}`;
+}
+
+/** Whether a reader's error says what is wrong, and so the file must not be called invalid: it may only be unsupported. */
+export function mayBeValid(error: unknown, explanation: string | undefined): boolean {
+  return explanation === undefined && error instanceof InvalidArgumentError;
 }
 
 /** Returns why a file was rejected. `explanation` is appended to a syntax or decode error, and replaces others. */

@@ -1,10 +1,10 @@
+import { isDeepStrictEqual } from "node:util";
 import { isPlainObject, showValue } from "../base/arguments.ts";
-import { identityOf, isKey, isSameKey, type Key } from "../collections/keys.ts";
+import { isKey, isSameKey, type Key } from "../collections/keys.ts";
+import type { OnRepeat } from "../collections/write/builder.ts";
 import { keyFromJson } from "./json-keys.ts";
 import { type InputRecord, listFields, type Place, placeOf, RecordError } from "./json-records.ts";
 
-/** Only this many keys stay in the heap, to name an example of a duplicate. */
-const MAX_REMEMBERED_KEYS = 10_000;
 /** How many levels of a record are searched for an array, to suggest its path. */
 const MAX_SUGGESTED_DEPTH = 3;
 
@@ -22,10 +22,10 @@ export interface MemberOptions {
 export class Members {
   count = 0;
   readonly #options: MemberOptions;
-  readonly #keys = new Set<Key>();
-  #duplicate = "";
-  /** A hint to show if the input has only one record, which seems to wrap the real ones. */
-  #pathAdvice: string | undefined;
+  /** From the record with each number on, what to add to a record's number for its line. NaN within an array. */
+  readonly #lineOffsets: [from: number, offset: number][] = [];
+  /** A hint for input with only one record, which seems to wrap the real ones. */
+  pathAdvice: string | undefined;
 
   constructor(options: MemberOptions) {
     this.#options = options;
@@ -34,32 +34,30 @@ export class Members {
   /** @throws RecordError if the record has no usable key */
   of(record: InputRecord): unknown {
     const { as, key: field } = this.#options;
-    const { value, index } = record;
+    const { value, index, line } = record;
     if (this.count++ === 0 && index === undefined && field !== undefined)
-      this.#pathAdvice = this.#suggestPath(value, field);
+      this.pathAdvice = this.#suggestPath(value, field);
     if (as === "list") return value;
     if (as === "set")
       return (
         keyFromJson(value) ??
         fail(record, `the record is ${showValue(value)}, but a set holds strings, numbers and arrays of those`)
       );
-    const entry = field === undefined ? this.#pair(record) : this.#keyed(record, field);
-    if (this.#duplicate === "") {
-      const key = identityOf(entry[0]);
-      if (this.#keys.has(key)) this.#duplicate = `, such as ${showValue(entry[0])} at ${placeOf(record)}`;
-      else if (this.#keys.size < MAX_REMEMBERED_KEYS) this.#keys.add(key);
-    }
-    return entry;
+    const offset = index === undefined ? line! - this.count : Number.NaN;
+    if (!Object.is(offset, this.#lineOffsets.at(-1)?.[1])) this.#lineOffsets.push([this.count, offset]);
+    return field === undefined ? this.#pair(record) : this.#keyed(record, field);
   }
 
-  /** Returns a warning if there were more records than `distinct` keys, or the only record seems to hold the real ones. */
-  warning(distinct: number): string | undefined {
-    if (this.count === 1 && this.#pathAdvice !== undefined) return `the map has one entry. ${this.#pathAdvice}`;
-    const count = this.count - distinct;
-    if (count === 0) return undefined;
-    const verb = count === 1 ? "has" : "have";
-    return `${count} of ${this.count} records ${verb} a duplicate key${this.#duplicate}; the last record of each key is kept`;
-  }
+  /** @throws RecordError if two records of a map differ, so that one of them would be lost */
+  readonly checkRepeat: OnRepeat = (key, entries, [first, later]) => {
+    if (isDeepStrictEqual(first, later)) return;
+    const [before, after] = entries.map(entry => {
+      const [, offset] = this.#lineOffsets.findLast(([from]) => from <= entry + 1)!;
+      return Number.isNaN(offset) ? `record ${entry + 1}` : `line ${entry + 1 + offset}`;
+    });
+    const advice = `choose a key that is unique, or add ${this.#options.option("allow-duplicates")} to keep the last record of each key`;
+    throw new RecordError(`${after}: the key ${showValue(key)} is also that of ${before}, which differs: ${advice}`);
+  };
 
   #pair(record: InputRecord): [Key, unknown] {
     const { value } = record;
@@ -88,7 +86,7 @@ export class Members {
     if (key !== undefined)
       fail(record, `the field ${name} is ${showValue(key)}, but a key must be a string, a number or an array of those`);
     if (isPlainObject(value)) {
-      const advice = this.count === 1 && this.#pathAdvice !== undefined ? `. ${this.#pathAdvice}` : "";
+      const advice = this.count === 1 && this.pathAdvice !== undefined ? `. ${this.pathAdvice}` : "";
       fail(record, `the record has no field ${name}${listFields(Object.keys(value))}${advice}`);
     }
     const { option } = this.#options;
@@ -115,7 +113,7 @@ export function fail(record: Place, problem: string): never {
 }
 
 /** Reads the field of exactly this name. If there is none, dots in the name lead into nested objects. */
-export function fieldOf(value: unknown, field: string): unknown {
+function fieldOf(value: unknown, field: string): unknown {
   if (!isPlainObject(value)) return undefined;
   if (Object.hasOwn(value, field)) return value[field];
   const parent = Object.keys(value).find(name => field.startsWith(`${name}.`));

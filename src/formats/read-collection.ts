@@ -2,22 +2,21 @@
 
 import type { Table } from "@uwdata/flechette";
 import { isPlainObject } from "../base/arguments.ts";
-import { attempt } from "../base/attempt.ts";
-import { decodeTextStream, EncodingError, encodingNamed, encodingOf } from "../base/text/text-file.ts";
+import { countLineBreaks, decodeTextStream, EncodingError, encodingNamed } from "../base/text/text-file.ts";
 import { SharedList, SharedMap, SharedSet } from "../collections/index.ts";
 import { Builder } from "../collections/write/builder.ts";
 import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { loadArrow, openArrow } from "./arrow.ts";
 import { type Cell, Group, rowsOf, uniqueNames } from "./cells.ts";
-import { type Chunks, type Input, readAll } from "./chunks.ts";
+import { type Input, readAll } from "./chunks.ts";
 import { COLUMN_TYPES, columnsOf } from "./csv-columns.ts";
 import { type CsvOptions, delimiterNamed } from "./csv-dialect.ts";
 import { CsvReader } from "./csv-records.ts";
 import { checkLength } from "./csv-rows.ts";
-import { explainRecords, isArrow, type RecordAdvice, reasonOf, startOfText } from "./file-formats.ts";
+import { explainRecords, isArrow, mayBeValid, type RecordAdvice, reasonOf, startOfText } from "./file-formats.ts";
 import { setOwn } from "./json-parser.ts";
 import { type InputRecord, JsonRecordReader, MAX_RECORD_LENGTH, RecordError } from "./json-records.ts";
-import { Members } from "./members.ts";
+import { fail, Members } from "./members.ts";
 import { parseText } from "./parse-json.ts";
 import { Scalar } from "./scalars.ts";
 
@@ -34,8 +33,12 @@ export interface CollectionRequest extends CsvOptions, RecordAdvice {
   readonly format: keyof typeof FORMAT_NAMES | undefined;
   /** Without a `format`, the input is then CSV, unless it starts as JSON. */
   readonly hasCsvExtension?: boolean;
-  /** The encoding of CSV or lines without a byte-order mark, as `encodingNamed` returns it. Default: UTF-8. */
+  /** The encoding of CSV or lines without a byte-order mark, as `encodingNamed` returns it. */
   readonly encoding?: string | undefined;
+  /** The default for `encoding`, from a media type. Default: UTF-8. */
+  readonly charset?: string | undefined;
+  /** Whether a record may replace an earlier one with the same key. */
+  readonly allowsDuplicates?: boolean | undefined;
   /** Builds an array instead of a SharedList. */
   readonly isArray?: boolean;
   /** Names the input in messages. */
@@ -52,9 +55,8 @@ export interface ReadValue {
   readonly isBlank: boolean;
   /** Whether the input is one JSON value, which was taken as the only record. */
   readonly isOneValue?: boolean;
-  readonly warning?: string;
-  /** Returns the `warning` for a merge into `old`. */
-  mergeWarning?(old: unknown): string | undefined;
+  /** @throws RecordError with a complete message if a merge into `old` would change the types of its values */
+  checkMerge?(old: unknown): void;
 }
 
 /** Returns what is wrong with a combination of options, if anything. */
@@ -75,6 +77,7 @@ export function requestProblem(
   if (encoding !== undefined && encodingNamed(encoding) === undefined)
     return `${option("encoding")} needs a name such as windows-1252, iso-8859-2, shift_jis or utf-16le, not ${JSON.stringify(encoding)}`;
   if (format === "lines" && as === "map") return `lines have no keys: use ${option("as", "set")}, or a list`;
+  if (request.allowsDuplicates && as !== "map") return `${option("allow-duplicates")} needs a map`;
   if (merge && replace)
     return `${option("merge")} keeps the other entries, so it does not go with ${option("replace")}`;
   if (merge && as === "list") return `${option("merge")} needs a map or a set: a list has no keys`;
@@ -95,14 +98,18 @@ export function pathOf(steps: readonly string[]): string | undefined {
 
 /** @throws RecordError with a complete message if the input is invalid; any error of the input's chunks */
 export async function readCollection(input: Input, request: CollectionRequest): Promise<ReadValue> {
-  const { as, path, sorted, source, encoding, option } = request;
+  const { as, path, sorted, source, option } = request;
+  const encoding = request.encoding ?? request.charset;
   const head = startOfText(input.head, encoding);
   const startsAsJson = request.header === undefined && JSON_START.test(head);
   const isCsv = request.hasCsvExtension && !startsAsJson;
   const format = isArrow(input.head) ? "arrow" : (request.format ?? (isCsv ? "csv" : "json"));
   const isJson = format === "json" || format === "jsonLines";
   const isText = format === "csv" || format === "lines";
-  const isBinary = head.includes("\0");
+  const isUtf16 = isUnmarkedUtf16(head);
+  const explain = () =>
+    explainRecords(input.head, input.isCompressed, isText ? { ...request, key: undefined } : request);
+  const isBinary = isUtf16 || (head.includes("\0") && explain() !== undefined);
   const csv = format === "csv" ? new CsvReader(head, request) : undefined;
   const allowsObject = as === "map" && request.key === undefined;
   const reader = new JsonRecordReader({ path, allowsObject, holdsRecords: first => holdsRecords(request, first) });
@@ -113,28 +120,15 @@ export async function readCollection(input: Input, request: CollectionRequest): 
     isWholeTable = hasArrowEnd(bytes);
     yield await rowsIn(bytes, request);
   }
-  let encodingWarning: string | undefined;
-  /** Most encodings accept any bytes, but their text is hardly ever valid UTF-8 too, unless it is ASCII. */
-  async function* checkedForUtf8(): Chunks {
-    const decoder = new TextDecoder("utf-8", { fatal: true });
-    let [isValid, isAscii] = [true, true];
-    for await (const chunk of input.chunks) {
-      const text: string | undefined = isValid ? attempt(() => decoder.decode(chunk, { stream: true })) : undefined;
-      isValid = text !== undefined;
-      isAscii &&= !/\P{ASCII}/u.test(text ?? "");
-      yield chunk;
-    }
-    if (isValid && !isAscii)
-      encodingWarning = `${source} was read as ${encoding}, but is valid UTF-8, so its text may be garbled: use ${option("encoding", "utf-8")}`;
-  }
   function batches(): AsyncIterable<Iterable<InputRecord>> {
     const json = readJson(input, reader);
     if (isJson) return allowsObject && format === "json" ? spreadObject(json, request) : json;
     if (path !== undefined) throw new RecordError(`only JSON needs a path: omit ${request.option("path")}`);
     if (!isText) return readTable();
     if (isBinary) throw new SyntaxError("it has zero bytes, so it is not in UTF-8");
-    const isUtf = encodingOf(input.head, encoding).startsWith("utf-");
-    const texts = decodeTextStream(isUtf ? input.chunks : checkedForUtf8(), encoding);
+    const decoded = decodeTextStream(input.chunks, encoding);
+    const texts =
+      request.encoding === undefined ? withoutNul(decoded, option("encoding", encoding ?? "utf-8")) : decoded;
     if (csv === undefined) return readLines(texts);
     if (!startsAsJson) return csv.read(texts);
     const advice = `if it is CSV, add ${option("header")} or ${option("no-header")}`;
@@ -145,13 +139,14 @@ export async function readCollection(input: Input, request: CollectionRequest): 
     if (!isSyntax && !(error instanceof RecordError)) return error;
     // The first cell of a CSV file can be valid JSON.
     const isKnown = isArrow(input.head) || members.count > 1 || (isText && !isBinary);
-    const advice = isText ? { ...request, key: undefined } : request;
-    const explanation = isKnown ? undefined : explainRecords(input.head, input.isCompressed, advice);
+    const explanation = isKnown ? undefined : explain();
+    if (mayBeValid(error.cause, explanation))
+      return new RecordError(`${source} cannot be stored: ${error.message}`, { cause: error });
     const problem = isSyntax || explanation !== undefined ? ` is not valid ${FORMAT_NAMES[format]}:` : ",";
-    const isUtf16 = isBinary && (explanation?.includes("UTF-16") ?? true);
-    const example = isUtf16 ? `utf-16${input.head[0] === 0 ? "be" : "le"}` : "windows-1252";
+    const mayBeUtf16 = isBinary && (explanation?.includes("UTF-16") ?? true);
+    const example = mayBeUtf16 ? `utf-16${input.head[0] === 0 ? "be" : "le"}` : "windows-1252";
     const remedy =
-      isText && (isUtf16 || error instanceof EncodingError)
+      isText && (mayBeUtf16 || error instanceof EncodingError)
         ? `, or name its encoding, as in ${option("encoding", example)}`
         : "";
     return new RecordError(`${source}${problem} ${reasonOf(error, explanation)}${remedy}`, { cause: error });
@@ -174,33 +169,48 @@ export async function readCollection(input: Input, request: CollectionRequest): 
   } catch (error) {
     throw explained(error);
   }
+  const asLines = () => request.howToRead("jsonLines");
+  if (as === "list" && path === undefined && reader.arrays > 0 && reader.values > 1)
+    throw new RecordError(`${source} has an array among several values: to make each value one element, ${asLines()}`);
+  // The lines of a collection with array keys look like arrays of records.
+  if (request.format === undefined && request.key === undefined && path === undefined && reader.arrays > 1)
+    throw new RecordError(
+      `${source} has several arrays: add ${option("json")} if their elements are the records, or for keys that are arrays, ${asLines()}`,
+    );
+  if (isJson && format !== "jsonLines" && members.count === 1 && members.pathAdvice !== undefined)
+    throw new RecordError(`${source} is one record, or wraps them. ${members.pathAdvice}. If it is one, ${asLines()}`);
+  const withSource = (error: unknown) =>
+    error instanceof RecordError ? new RecordError(`${source}, ${error.message}`, { cause: error }) : error;
+  const checkRepeat = as === "map" && !request.allowsDuplicates ? members.checkRepeat : undefined;
+  const finish = async () =>
+    as === "list" ? builder.finishList() : await builder.finishKeyedAsync(sorted, checkRepeat);
   const collection: unknown = request.isArray
     ? array
-    : Reflect.construct(CLASSES[as], [as === "list" ? builder.finishList() : await builder.finishKeyedAsync(sorted)]);
-  if (as === "list" && path === undefined && reader.arrays > 0 && reader.values > 1)
-    throw new RecordError(
-      `${source} has an array among several values: to make each value one element, ${request.howToRead("jsonLines")}`,
-    );
-  // Unless the input is said to be JSON Lines, the lines of a collection with array keys look like arrays of records.
-  const mayBeLines =
-    request.format === undefined && request.key === undefined && path === undefined && reader.arrays > 1;
-  const warning = mayBeLines
-    ? `${source} has several arrays, whose elements were read as records: for keys that are arrays, ${request.howToRead("jsonLines")}`
-    : members.warning(collection instanceof SharedMap ? collection.size : members.count);
-  const allWarnings = () =>
-    [members.count === 0 ? `${source} has no records` : (warning ?? []), encodingWarning ?? [], csv?.warnings ?? []]
-      .flat()
-      .join("; ") || undefined;
+    : Reflect.construct(CLASSES[as], [await finish().catch(error => Promise.reject(withSource(error)))]);
   return {
     value: collection,
     isBlank: isJson ? reader.values === 0 : members.count === 0 && !isWholeTable,
     isOneValue: reader.values === 1 && reader.arrays === 0,
-    warning: allWarnings(),
-    mergeWarning(old) {
-      csv?.checkMerge(old, collection);
-      return allWarnings();
-    },
+    checkMerge: old => csv?.checkMerge(old, collection),
   };
+}
+
+/** Whether the start of a text has a zero byte beside most line breaks, as UTF-16 has in any language. */
+function isUnmarkedUtf16(head: string): boolean {
+  const padded = head.match(/\0[\r\n]|[\r\n]\0/g)?.length ?? 0;
+  return padded > 1 && 2 * padded > countLineBreaks(head);
+}
+
+/** Passes text on until it has a NUL, which is a sign of damage or of a wrong encoding. @throws RecordError */
+async function* withoutNul(texts: AsyncIterable<string>, confirmation: string): AsyncGenerator<string> {
+  let line = 1;
+  for await (const text of texts) {
+    const at = text.indexOf("\0");
+    line += countLineBreaks(at < 0 ? text : text.slice(0, at));
+    if (at >= 0)
+      fail({ line }, `the text has a NUL character (a zero byte): remove it, or add ${confirmation} to keep it`);
+    yield text;
+  }
 }
 
 /** Whether a top-level array holds the members, or is one itself, such as a line of a map's JSON Lines. */
@@ -297,7 +307,10 @@ function* tableRecords(table: Table, onRow: (bytes: number) => void): Generator<
   let [index, bytes] = [0, 0];
   const convert = (cell: Cell): unknown => {
     if (typeof cell === "bigint") return Number.isSafeInteger(Number(cell)) ? Number(cell) : cell;
-    if (cell instanceof Scalar) return scalarValue(cell);
+    if (cell instanceof Scalar)
+      return scalarValue(
+        cell.json ?? fail({ line: undefined, index }, "a string is not valid UTF-8: give its column a binary type"),
+      );
     if (cell === null || typeof cell === "number" || typeof cell === "boolean") return cell;
     bytes += cell instanceof Group ? VALUE_BYTES * cell.length : cell.length;
     if (bytes > MAX_RECORD_LENGTH)
@@ -320,6 +333,6 @@ function* tableRecords(table: Table, onRow: (bytes: number) => void): Generator<
 }
 
 /** Returns the value of a scalar's JSON, with exact integers. A decimal with a fraction stays text, which cannot round. */
-function scalarValue({ json }: Scalar): unknown {
+function scalarValue(json: string): unknown {
   return /^-?\d+[.e]/.test(json) ? json : parseText(json.replace(/"(-?\d+)"/g, "$1"), String);
 }

@@ -2,7 +2,8 @@
 export class Scalar {
   constructor(
     readonly text: string,
-    readonly json: string,
+    /** Undefined for a string that is not valid UTF-8. */
+    readonly json: string | undefined,
   ) {}
 }
 

@@ -3,6 +3,7 @@ import { OpaqueValue } from "../codec/index.ts";
 import { SharedList, SharedMap, SharedSet } from "../collections/index.ts";
 import { addAncestor, nameOf, namesOf, standInOf, textOf } from "../collections/json.ts";
 import { getOrInsertComputed } from "../runtime/values/maps.ts";
+import { isOrdinaryArray } from "../runtime/values/object-size.ts";
 import { Tensor } from "../tensor/index.ts";
 import { isTable } from "./arrow.ts";
 import { type Cell, Group, rowsOf, uniqueNames } from "./cells.ts";
@@ -21,13 +22,18 @@ export interface JsonOptions {
   readonly maxLength?: number;
   /** Writes JSON Lines: a line for each element if the result would be an array. */
   readonly lines?: boolean;
+  /** Throws instead of omitting data, or writing null for it. */
+  readonly isLossless?: boolean;
 }
+
+/** JSON would omit a part of the value, or give it another meaning. */
+export class JsonLossError extends TypeError {}
 
 /**
  * Converts any value to its closest JSON representation. docs/reference/data-formats.md lists the conversions.
  *
  * @throws TypeError if the value contains itself, or has too many parts or characters; RangeError if it is too deep;
- * DecodeError if a collection is damaged
+ * JsonLossError; DecodeError if a collection is damaged
  */
 export function toJson(value: unknown, options: JsonOptions = {}): string {
   // Fast path: the native JSON.stringify.
@@ -37,13 +43,14 @@ export function toJson(value: unknown, options: JsonOptions = {}): string {
 }
 
 /** Yields the text of `toJson(collection)` entry by entry, so that its length is not limited. */
-export function* collectionJson(collection: Collection): Generator<string> {
+export function* collectionJson(collection: Collection, options: JsonOptions = {}): Generator<string> {
   let separator = "";
   if (collection instanceof SharedMap && hasDistinctNames(collection)) {
     yield "{";
     for (const [key, value] of collection) {
+      if (value === undefined && options.isLossless) throw lossOf("an entry whose value is undefined");
       if (value === undefined) continue;
-      yield `${separator}${JSON.stringify(nameOf(key, stringOf))}:${toJson(value)}`;
+      yield `${separator}${JSON.stringify(nameOf(key, stringOf))}:${toJson(value, options)}`;
       separator = ",";
     }
     yield "}";
@@ -51,7 +58,7 @@ export function* collectionJson(collection: Collection): Generator<string> {
   }
   yield "[";
   for (const member of collection) {
-    yield separator + toJson(member);
+    yield separator + toJson(member, options);
     separator = ",";
   }
   yield "]";
@@ -59,23 +66,23 @@ export function* collectionJson(collection: Collection): Generator<string> {
 
 /**
  * Yields a line of JSON for each `[key, value]` pair of a map, or each member of a set or list, which `readCollection`
- * reads back. Calls `onInexact` with the index of each line that would read back as another value.
+ * reads back. @throws JsonLossError if `isExact`, and a line would read back as another value
  */
 export function* collectionLines(
   collection: Collection | Map<unknown, unknown> | Set<unknown>,
-  onInexact: (index: number) => void,
+  isExact: boolean,
 ): Generator<string> {
-  let index = 0;
+  let line = 1;
   const jsonOf = (value: unknown) => {
     if (isJson(value)) return writeJson(value);
-    onInexact(index);
+    if (isExact) throw new JsonLossError(`line ${line} would read back changed: JSON lacks a type in it, such as Date`);
     return toJson(value);
   };
   const isMap = collection instanceof SharedMap || collection instanceof Map;
   for (const member of collection) {
     if (isMap) yield `${jsonOf([keyToJson((member as unknown[])[0]), (member as unknown[])[1]])}\n`;
     else yield `${jsonOf(collection instanceof SharedList ? member : keyToJson(member))}\n`;
-    index++;
+    line++;
   }
 }
 
@@ -84,6 +91,10 @@ function hasDistinctNames(map: SharedMap): boolean {
     const name = nameOf(key, stringOf);
     return name === key || (name !== undefined && !map.has(name));
   });
+}
+
+function lossOf(what: string): JsonLossError {
+  return new JsonLossError(`the value contains ${what}, which JSON cannot express`);
 }
 
 const MAX_LABELS = 1000;
@@ -108,7 +119,8 @@ class Writer {
 
   /** Returns a value's JSON, or undefined for `undefined`, so that an enclosing object can omit the property. */
   value(value: unknown): string | undefined {
-    if (typeof value === "number") return numberJson(value);
+    if (typeof value === "number") return this.#element(value);
+    if (value === undefined && this.#depth === 0) this.#lose("undefined");
     if (typeof value === "bigint") return String(value);
     const text = isPlain(value) ? undefined : stringOf(value);
     if (text !== undefined) return JSON.stringify(text);
@@ -120,7 +132,13 @@ class Writer {
   }
 
   #object(value: object): string | undefined {
-    if (Array.isArray(value)) return this.#container(value.length, i => this.value(value[i]));
+    if (Array.isArray(value)) {
+      if (this.#options.isLossless && !isOrdinaryArray(value)) {
+        if (Object.keys(value).length > value.length) this.#lose("a property of an array");
+        this.#checkSymbols(value);
+      }
+      return this.#container(value.length, i => this.#member(value[i]));
+    }
     if (isPlain(value)) return this.#properties(value);
     if (isTable(value)) return this.#cell(rowsOf(value));
     if (value instanceof Tensor) return this.#tensor(value, 0, 0);
@@ -132,13 +150,40 @@ class Writer {
     if (value instanceof Map || value instanceof SharedMap) return this.#map(value);
     if (value instanceof OpaqueValue)
       return this.#properties({ class: shortName(value.class), value: opaqueFields(value) });
-    if (value instanceof Blob)
+    if (value instanceof Blob) {
+      this.#lose("the bytes of a Blob");
       return this.#properties({ name: (value as File).name, type: value.type, size: value.size });
+    }
+    if (value instanceof Date) this.#lose("an invalid Date");
     const { toJSON } = value as { toJSON?: unknown };
-    return typeof toJSON === "function" ? this.value(toJSON.call(value)) : this.#properties(value);
+    if (typeof toJSON === "function") return this.value(toJSON.call(value));
+    // Built-in classes such as those of Intl keep their state out of their properties.
+    if (Symbol.toStringTag in value) this.#lose(`an instance of ${value[Symbol.toStringTag]}`);
+    return this.#properties(value);
+  }
+
+  #lose(what: string): void {
+    if (this.#options.isLossless) throw lossOf(what);
+  }
+
+  /** Unlike a missing property, a missing element or entry is not the same as an undefined one. */
+  #member(value: unknown): string | undefined {
+    if (value === undefined) this.#lose("undefined");
+    return this.value(value);
+  }
+
+  #element(element: number | bigint): string {
+    if (typeof element === "bigint") return int64Json(element);
+    if (!Number.isFinite(element)) this.#lose(String(element));
+    return numberJson(element);
+  }
+
+  #checkSymbols(object: object): void {
+    if (this.#options.isLossless && Object.getOwnPropertySymbols({ ...object }).length > 0) this.#lose("a symbol key");
   }
 
   #properties(object: object): string {
+    this.#checkSymbols(object);
     const keys = Object.keys(object);
     return this.#container(keys.length, i => this.value((object as Record<string, unknown>)[keys[i]!]), keys);
   }
@@ -152,16 +197,16 @@ class Writer {
 
   /** Takes the members from an iterator, so that a shared collection is decoded one entry at a time. */
   #sequence(length: number, members: Iterator<unknown>, keys?: readonly string[]): string {
-    return this.#container(length, () => this.value(members.next().value), keys);
+    return this.#container(length, () => this.#member(members.next().value), keys);
   }
 
   #elements(array: ArrayLike<number | bigint>): string {
-    return this.#container(array.length, i => elementJson(array[i]!));
+    return this.#container(array.length, i => this.#element(array[i]!));
   }
 
   #tensor(tensor: Tensor, axis: number, offset: number): string {
     const { data, shape, strides } = tensor;
-    if (axis === shape.length) return elementJson(data[offset]!);
+    if (axis === shape.length) return this.#element(data[offset]!);
     return this.#container(shape[axis]!, i => this.#tensor(tensor, axis + 1, offset + i * strides[axis]!));
   }
 
@@ -169,7 +214,7 @@ class Writer {
     // Write NaN and the infinities as strings, because in a table null means a missing value.
     if (typeof cell === "number") return Number.isFinite(cell) ? numberJson(cell) : `"${cell}"`;
     if (typeof cell === "bigint") return int64Json(cell);
-    if (cell instanceof Scalar) return cell.json;
+    if (cell instanceof Scalar) return cell.json ?? failInvalidText();
     if (cell instanceof Uint8Array) return this.#elements(cell);
     if (!(cell instanceof Group)) return JSON.stringify(cell);
     const keys = cell.names && getOrInsertComputed(this.#uniqueNames, cell.names, uniqueNames);
@@ -234,6 +279,6 @@ function isPlain(value: unknown): boolean {
   );
 }
 
-function elementJson(element: number | bigint): string {
-  return typeof element === "bigint" ? int64Json(element) : numberJson(element);
+function failInvalidText(): never {
+  throw new TypeError("the table has a string that is not valid UTF-8, which JSON cannot express");
 }

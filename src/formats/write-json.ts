@@ -1,4 +1,5 @@
 import { SharedList } from "../collections/index.ts";
+import { isOrdinaryArray } from "../runtime/values/object-size.ts";
 import { MAX_JSON_DIGITS } from "./json-parser.ts";
 
 const { rawJSON } = JSON as unknown as { rawJSON(text: string): unknown };
@@ -12,11 +13,7 @@ export function isJson(value: unknown): boolean {
   const rest: unknown[] = [value];
   while (rest.length > 0) {
     const next = rest.pop();
-    if (next === null || typeof next === "string" || typeof next === "boolean") continue;
-    if (typeof next === "number") {
-      if (!Number.isFinite(next)) return false;
-      continue;
-    }
+    if (next === null || isScalar(next)) continue;
     if (typeof next === "bigint") {
       // A small BigInt would be parsed back as a number, and a huge one would be rejected.
       if ((next < 0n ? -next : next) >= BIGINT_LIMIT || Number.isSafeInteger(Number(next))) return false;
@@ -31,16 +28,30 @@ export function isJson(value: unknown): boolean {
     }
     const prototype: unknown = Object.getPrototypeOf(next);
     if (Array.isArray(next)) {
-      if (prototype !== Array.prototype || Object.keys(next).length !== next.length) return false;
-      for (const item of next) rest.push(item);
+      if (prototype !== Array.prototype) return false;
+      // Listing the keys creates a string for each index. Holes are found below.
+      if (!isOrdinaryArray(next) && (Object.keys(next).length !== next.length || hasSymbols(next))) return false;
+      for (const item of next) {
+        if (item === undefined) return false;
+        if (!isScalar(item)) rest.push(item);
+      }
     } else {
       if (prototype !== Object.prototype && prototype !== null) return false;
-      if (Object.hasOwn(next, "toJSON") || Object.getOwnPropertySymbols(next).length > 0) return false;
+      if (Object.hasOwn(next, "toJSON") || hasSymbols(next)) return false;
       // Dropping an undefined property loses nothing, because a missing one also reads as undefined.
-      for (const property of Object.values(next)) if (property !== undefined) rest.push(property);
+      for (const property of Object.values(next))
+        if (property !== undefined && !isScalar(property)) rest.push(property);
     }
   }
   return true;
+}
+
+function hasSymbols(object: object): boolean {
+  return Object.getOwnPropertySymbols(object).length > 0;
+}
+
+function isScalar(value: unknown): boolean {
+  return typeof value === "string" || Number.isFinite(value) || typeof value === "boolean";
 }
 
 /** Serializes a value that `isJson` accepts, with exact numbers. @throws RangeError if it is too deep or long */

@@ -92,7 +92,8 @@ export function npyPieces(tensor: Tensor): [header: Uint8Array, data: Uint8Array
 export function npyHeaderEnd(head: Uint8Array, fileBytes: number): number {
   if (String.fromCharCode(...head.subarray(0, 6)) !== MAGIC) throw damaged("the magic string is missing");
   const version = head[6]!;
-  if (!(version >= 1 && version <= 3)) throw damaged(`its version ${version} is unknown`);
+  if (!(version >= 1 && version <= 3))
+    throw unsupported(`the format version ${version}`, "Save it with version 1, 2 or 3.");
   const start = textStart(head);
   if (fileBytes < start) throw damaged("it is truncated");
   const view = new DataView(head.buffer, head.byteOffset, head.length);

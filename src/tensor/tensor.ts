@@ -1,6 +1,8 @@
+import { isUint8ClampedArray } from "node:util/types";
 import { checkNotRetired, isDetachedView } from "../base/arrays/retired.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { arrayOf, type DType, dtypeOf, type ElementOf, type TensorData } from "./dtype.ts";
+import { gather } from "./gather.ts";
 import { checkShape, checkStrides, isLaidOut, reshaped, rowMajor, show, sizeOf, spanOf } from "./layout.ts";
 
 /**
@@ -15,7 +17,7 @@ export type Nested<T> = T | Nested<T>[];
 
 /**
  * A multidimensional array backed by a typed array. Views share their elements. A store returns a large Tensor as a
- * view of shared memory, so copy it before writing to it.
+ * view of shared memory. A write to it changes only that read.
  *
  * @example
  * ```ts
@@ -178,9 +180,10 @@ export class Tensor<A extends TensorData = TensorData> {
     const { shape, strides, dtype } = this;
     const data = dataOf(this);
     if (isLaidOut(shape, strides, rowMajor(shape))) {
-      return new Tensor(data.slice(0, this.size) as A, shape, undefined, dtype);
+      // A Buffer's own `slice` returns a view.
+      return new Tensor(Uint8Array.prototype.slice.call(data, 0, this.size) as A, shape, undefined, dtype);
     }
-    const copy = new (arrayOf(dtype))(this.size);
+    const copy = allocateLike(data, dtype, this.size);
     gather(data, copy, shape, strides);
     return new Tensor(copy as A, shape, undefined, dtype);
   }
@@ -246,6 +249,12 @@ export function dataOf<A extends TensorData>({ data }: Tensor<A>): A {
   return isDetachedView(data) ? failDetached(data) : data;
 }
 
+/** Three classes have the dtype uint8, and a copy must have the methods of its original. */
+function allocateLike(data: TensorData, dtype: DType, length: number): TensorData {
+  if (Buffer.isBuffer(data)) return Buffer.alloc(length);
+  return new (isUint8ClampedArray(data) ? Uint8ClampedArray : arrayOf(dtype))(length);
+}
+
 function failDetached(data: TensorData): never {
   checkNotRetired(data);
   throw new InvalidArgumentError(
@@ -258,20 +267,4 @@ function failDetached(data: TensorData): never {
 /** Resolves a negative or out-of-range index, as `Array.prototype.slice` does. */
 function clamp(index: number, length: number): number {
   return index < 0 ? Math.max(0, index + length) : Math.min(index, length);
-}
-
-/** Copies strided elements into `to` in row-major order. */
-function gather(from: TensorData, to: TensorData, shape: readonly number[], strides: readonly number[]): void {
-  const last = shape.length - 1;
-  const length = shape[last]!;
-  const stride = strides[last]!;
-  let next = 0;
-  const copy = (axis: number, start: number) => {
-    if (axis < last) {
-      for (let i = 0, at = start; i < shape[axis]!; i++, at += strides[axis]!) copy(axis + 1, at);
-      return;
-    }
-    for (let i = 0, at = start; i < length; i++, at += stride) to[next++] = from[at]!;
-  };
-  copy(0, 0);
 }

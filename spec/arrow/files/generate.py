@@ -85,3 +85,9 @@ write(
 
 # Its frames have checksums.
 pl.DataFrame({"s": [long * 9, None, "b"]}).write_ipc("polars-lz4.arrow", compression="lz4")
+
+# Not a type of Arrow's specification.
+pl.DataFrame({"id": pl.Series([1, 2], dtype=pl.Int128)}).write_ipc("polars-int128.arrow")
+
+with pa.OSFile("pyarrow-tensor.bin", "wb") as file:
+    pa.ipc.write_tensor(pa.Tensor.from_numpy(pa.array([0, 1, 2, 3]).to_numpy()), file)

@@ -1,6 +1,6 @@
 import { zstdDecompressSync } from "node:zlib";
 import { attempt } from "../../base/attempt.ts";
-import { check, type FlatTable, viewOf } from "./flatbuffers.ts";
+import { check, type FlatTable, unsupported, viewOf } from "./flatbuffers.ts";
 import { decompressLz4 } from "./lz4.ts";
 
 /** A buffer of a compressed batch begins with its uncompressed length. */
@@ -19,11 +19,11 @@ function decompressZstd(input: Uint8Array, length: number): Uint8Array {
   return output.buffer.byteLength === length ? new Uint8Array(output.buffer) : new Uint8Array(output);
 }
 
-/** Returns the decompressor that a batch's `BodyCompression` metadata selects. @throws RangeError */
+/** Returns the decompressor that a batch's `BodyCompression` metadata selects. @throws InvalidArgumentError */
 export function codecOf(compression: FlatTable): Codec {
   const codec = [decompressLz4, decompressZstd][compression.number(0, 1)];
-  check(codec !== undefined && compression.number(1, 1) === 0);
-  return codec;
+  if (codec !== undefined && compression.number(1, 1) === 0) return codec;
+  throw unsupported("the compression of the Arrow data", "Write it with LZ4, with Zstandard or uncompressed.");
 }
 
 /** Returns the uncompressed length that a compressed buffer declares in its prefix. @throws RangeError */

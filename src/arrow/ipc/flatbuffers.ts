@@ -1,4 +1,5 @@
 import { isUtf8 } from "node:buffer";
+import { InvalidArgumentError } from "../../base/errors.ts";
 
 // The part of FlatBuffers that Arrow's metadata needs.
 
@@ -8,6 +9,11 @@ const READS_PER_BYTE = 16;
 /** Asserts that the Arrow data is intact. @throws RangeError, like an out-of-bounds DataView read */
 export function check(condition: boolean): asserts condition {
   if (!condition) throw new RangeError("the Arrow data is damaged or cut off");
+}
+
+/** The error for Arrow data that may be intact, but that cannot be read here. */
+export function unsupported(what: string, advice: string): InvalidArgumentError {
+  return new InvalidArgumentError(`${what} is not supported`, {}, advice);
 }
 
 export const viewOf = (bytes: ArrayBufferView) => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

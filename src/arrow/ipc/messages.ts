@@ -1,9 +1,9 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { check, FlatTable, viewOf } from "./flatbuffers.ts";
+import { check, FlatTable, unsupported, viewOf } from "./flatbuffers.ts";
 
 // Splits Arrow IPC streams and files into messages. The field indexes come from Arrow's Message.fbs and File.fbs.
 
-export const Kind = { SCHEMA: 1, DICTIONARY: 2, BATCH: 3 } as const;
+export const Kind = { SCHEMA: 1, DICTIONARY: 2, BATCH: 3, TENSOR: 4, SPARSE_TENSOR: 5 } as const;
 
 /** Arrow's metadata version numbers, as encoded in messages. */
 export const Version = { V4: 3, V5: 4 } as const;
@@ -43,6 +43,8 @@ export function readMessages(bytes: Uint8Array): Messages {
     messages.push(message);
   const [first] = messages;
   if (first === undefined) throw new InvalidArgumentError("the Arrow stream has no schema: it is empty");
+  if (first.kind === Kind.TENSOR || first.kind === Kind.SPARSE_TENSOR)
+    throw unsupported("an Arrow tensor", "Write a table, or save the array as a .npy file.");
   check(first.kind === Kind.SCHEMA);
   return {
     isFile: false,

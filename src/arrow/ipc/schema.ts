@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { formatOf, parseFormat, Type, type TypeInfo } from "../format.ts";
 import type { StoredField, StoredSchema } from "../stored.ts";
-import { check, type Fields, type FlatTable } from "./flatbuffers.ts";
+import { check, type Fields, type FlatTable, unsupported } from "./flatbuffers.ts";
 
 // The field indexes in this file come from Arrow's Schema.fbs.
 
@@ -54,11 +54,11 @@ function readMetadata(owner: FlatTable, index: number): { metadata?: Map<string,
   return pairs.length === 0 ? {} : { metadata: new Map(pairs.map(pair => [pair.string(0), pair.string(1)])) };
 }
 
-function readField(table: FlatTable, ids: Map<StoredField, bigint>): StoredField {
+function readField(table: FlatTable, ids: Map<StoredField, bigint>, column = table.string(0)): StoredField {
   const typeId = table.number(2, 1);
   const type = table.table(3);
-  const children = table.tables(5).map(child => readField(child, ids));
-  const format = readFormat(typeId, type, children.length);
+  const children = table.tables(5).map(child => readField(child, ids, column));
+  const format = readFormat(typeId, type, children.length, column);
   checkChildren(parseFormat(format), children);
   const values = {
     format,
@@ -71,7 +71,7 @@ function readField(table: FlatTable, ids: Map<StoredField, bigint>): StoredField
   const indexType = encoding.table(1);
   const field = {
     ...own,
-    format: indexType === undefined ? "i" : readFormat(Type.Int, indexType, 0),
+    format: indexType === undefined ? "i" : readFormat(Type.Int, indexType, 0, column),
     dictionary: { name: "", nullable: true, ...values },
     ordered: encoding.number(2, 1) !== 0,
   };
@@ -79,7 +79,18 @@ function readField(table: FlatTable, ids: Map<StoredField, bigint>): StoredField
   return field;
 }
 
-function readFormat(typeId: number, type: FlatTable | undefined, childCount: number): string {
+/** @throws InvalidArgumentError for a type of a later version of Arrow, or for the wide integers of polars */
+function checkSupported(typeId: number, type: FlatTable | undefined, column: string): void {
+  const bits = typeId === Type.Int ? type?.number(0, 4) : undefined;
+  const isWide = bits === 128 || bits === 256;
+  if (!isWide && typeId <= Type.LargeListView) return;
+  const name = isWide ? `${type!.number(1, 1) ? "Int" : "UInt"}${bits}` : `with the id ${typeId}`;
+  const advice = `Cast it to ${isWide ? "Int64, Decimal or String" : "another type"}, or leave it out.`;
+  throw unsupported(`the type ${name} of column ${JSON.stringify(column)}`, advice);
+}
+
+function readFormat(typeId: number, type: FlatTable | undefined, childCount: number, column: string): string {
+  checkSupported(typeId, type, column);
   const parameters = (PARAMETERS[typeId] ?? []).map(
     ([name, bytes, fallback = 0], i) => [name, type?.number(i, bytes, fallback) ?? fallback] as const,
   );
