@@ -26,7 +26,7 @@ test("a message goes to the handler for its tag, and any other message to the fa
 });
 
 test("valid task requests are accepted, in any key order", () => {
-  const requests = [{ submit: [CALL] }, { cancel: REF }, { goesOn: true, gate: "g" }, { answer: REF, trace: true }];
+  const requests = [{ submit: [CALL] }, { cancel: REF }, { goesOn: true, gate: "g" }, { answer: REF, ask: "trace" }];
   expect(requests.filter(request => !isClientRequest(request))).toEqual([]);
 });
 
@@ -47,7 +47,7 @@ test.each<[string, unknown]>([
 });
 
 test("invalid messages from another node are protocol errors", () => {
-  const sealed = { state: "sealed", inband: 2, buffers: [1], references: new Uint32Array(7) };
+  const sealed = { state: "sealed", inband: 2, buffers: [1], format: 1, references: new Uint32Array(7) };
   const reply = (object: unknown) => ({ small: Int32Array.of(-1), payload: new Uint8Array(0), objects: [object] });
   expect(checkObjectAnswers(reply({ ...sealed, payload: new Uint8Array(3) }), 1).objects).toHaveLength(1);
   const batch = (message: unknown) => checkRequest(TaskPath.BATCH, { from: "a", sequence: 1, messages: [message] });

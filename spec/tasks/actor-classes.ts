@@ -48,8 +48,8 @@ export const Journal = actor(
       while (!existsSync(gate)) Bun.sleepSync(2);
       return ++this.#count;
     }
-    async own(file: string): Promise<void> {
-      this.#inner = await Plain.create({ args: [file] });
+    async own(file: string, name?: string): Promise<void> {
+      this.#inner = await Plain.create({ args: [file], name });
     }
     async [Symbol.asyncDispose](): Promise<void> {
       if (this.#behavior === "throws") throw new RangeError("cannot flush");

@@ -1,5 +1,6 @@
 import { appendFileSync, existsSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
+import type { ActorProxy } from "../../src/tasks/index.ts";
 import { actor, onWorkerStop, task, taskContext } from "./package.ts";
 
 /** Returns "whole" if it has run before. Otherwise waits for its signal, and then cleans up over several turns. */
@@ -39,3 +40,40 @@ export const Cleaner = actor(
     }
   },
 );
+
+/** Appends a character to a file after a while. */
+export const noteLater = task(import.meta, "noteLater", async (file: string, ms: number = 20, _input?: unknown) => {
+  await Bun.sleep(ms);
+  appendFileSync(file, "x");
+});
+
+/** Returns before the work that it has started. */
+export const delegate = task(import.meta, "delegate", (file: string, clerk: ActorProxy<Clerk>, ms: number = 20) => {
+  noteLater.submit(file, ms);
+  clerk.call.note(file, 100);
+});
+
+/** Holds its worker without ever yielding. */
+export const silent = task(import.meta, "silent", async function* () {
+  await new Promise(() => undefined);
+});
+
+class Clerk {
+  note(file: string, ms = 20, _input?: unknown): Promise<void> {
+    return noteLater.run(file, ms);
+  }
+  delegate(file: string): void {
+    noteLater.submit(file, 100);
+  }
+  hang(): Promise<void> {
+    return new Promise(() => undefined);
+  }
+  die(): void {
+    process.kill(process.pid, "SIGKILL");
+  }
+  async resign(self: AsyncDisposable): Promise<void> {
+    await self[Symbol.asyncDispose]();
+  }
+}
+
+export const Clerks = actor(import.meta, "Clerks", Clerk);

@@ -220,6 +220,10 @@ export const busy = task(import.meta, "busy", (ms: number) => {
   for (const end = performance.now() + ms; performance.now() < end; );
   return process.pid;
 });
+/** Blocks its thread until the file exists, without telling the host. */
+export const blockUntil = task(import.meta, "blockUntil", (file: string) => {
+  while (!existsSync(file)) Bun.sleepSync(1);
+});
 /** Adds the results of two tasks of the same kind. */
 export const tree = task(import.meta, "tree", async (levels: number): Promise<number> => {
   if (levels === 0) return 1;
@@ -340,6 +344,10 @@ export const warn = task(import.meta, "warn", (from: "function" | "failure" | "r
   return undefined;
 });
 /** Reads the values of another task. */
+export const countTo = task(import.meta, "countTo", (length: number) => Array.from({ length }, (_, i) => i));
+
+export const listOf = task(import.meta, "listOf", (...args: unknown[]) => args);
+
 export const totalOf = task(import.meta, "totalOf", async (numbers: RefStream<number>) => {
   let total = 0;
   for await (const ref of numbers) total += await Pool.current.get(ref);

@@ -3,7 +3,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { Store } from "../../src/index.ts";
-import type { HostReport } from "../../src/tasks/host/report.ts";
+import type { HostReport } from "../../src/server/tasks/host-report.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { Child, endProcesses } from "../store/process.ts";
 import { type Random, randomFrom, SEED } from "../support/random.ts";

@@ -20,7 +20,19 @@ import { SharedList, SharedMap, SharedSet } from "plasmid-store/collections";
 import { KeyvPlasmid } from "plasmid-store/keyv";
 import { load, save } from "plasmid-store/snapshot";
 import { Counter, Lock, type Permit, type RateLimit, RateLimiter, Semaphore } from "plasmid-store/sync";
-import { actor, Pool, task } from "plasmid-store/tasks";
+import {
+  type ActorProxy,
+  actor,
+  type BoundTask,
+  type MapOptions,
+  type OrRef,
+  Pool,
+  type RefStream,
+  type SubmitOptions,
+  type Submitted,
+  type Task,
+  task,
+} from "plasmid-store/tasks";
 import { fromNpy, type Tensor, toNpy } from "plasmid-store/tensor";
 import { plasmidDriver } from "plasmid-store/unstorage";
 
@@ -144,6 +156,61 @@ export async function useTasks(ref: ObjectRef<Features>) {
   visits.pages;
 }
 
+export async function useCallOptions(pool: Pool, options: SubmitOptions, mapOptions: MapOptions, n: number) {
+  expectType<[ObjectRef<number>, ObjectRef<number>]>()(many.with({ returns: 2 }).submit());
+  expectType<ObjectRef<number>[]>()(task(meta, "some", manyOf).with({ returns: n }).submit());
+  expectType<ObjectRef<number>[]>()(task(meta, "defined", manyOf, { returns: n }).submit());
+  expectType<ObjectRef<number>>()(lengthOf.with(options).submit(null as unknown as Features));
+  expectType<[ObjectRef<string>, ObjectRef<number>]>()(parts.with(options).submit("a"));
+  // @ts-expect-error: the function returns two values.
+  parts.with({ returns: 3 });
+  const repeat = task(meta, "repeat", (text: string, times: number, end?: string) => text.repeat(times) + end);
+  expectType<string[]>()(await pool.map(repeat, ["a"], { args: [pool.store.put(2)], chunk: 2 }));
+  expectType<string[]>()(await pool.map(repeat.with(options), ["a"], { args: [2, "."] }));
+  // @ts-expect-error: the argument has another type.
+  await pool.map(repeat, ["a"], { args: ["2"] });
+  const noParameter = task(meta, "none", () => 1);
+  expectType<number[]>()(await pool.map(noParameter, [1, 2], mapOptions));
+  const optional = task(meta, "optional", (a?: number, b?: number) => (a ?? 0) + (b ?? 0));
+  expectType<number[]>()(await pool.map(optional, [1, undefined]));
+  const rest = task(meta, "rest", (...all: number[]) => all.length);
+  expectType<number[]>()(await pool.map(rest, [1, 2]));
+}
+
+/** What resembles the calls in task-mistakes.ts, but works. */
+export async function useRefParameters(pool: Pool, ref: ObjectRef<string>, nested: ObjectRef<ObjectRef<string>>) {
+  task(meta, "outer", (inner: ObjectRef<string>) => inner).submit(nested);
+  task(meta, "inside", (all: { ref: ObjectRef<string> }, more: ObjectRef[]) => [all, more]).submit({ ref }, [ref]);
+  task(meta, "either", (text: OrRef<string>, other?: ObjectRef | null) => [text, other]).submit(ref, null);
+  task(meta, "unknown", (a: unknown, b: object) => [a, b]).submit(ref, nested);
+  const loose = task(meta, "loose", JSON.parse as (text: ReturnType<JSON["parse"]>) => ReturnType<JSON["parse"]>);
+  await pool.map(loose, [await pool.run(loose, ref), await pool.run(ends)]);
+  expectType<Set<number>>()(await pool.run(task(meta, "iterable", () => new Set([1]))));
+  const annotated = task(meta, "annotated", async function* (): AsyncIterableIterator<string> {});
+  expectType<RefStream<string>>()(annotated.submit());
+}
+
+export async function wrapAny<A extends unknown[], R>(pool: Pool, run: (...args: A) => R, args: A, refs: Submitted<A>) {
+  const defined: Task<A, R> = task(meta, "wrapped", run);
+  const bound: BoundTask<A, R> = defined.with({ timeout: 1 });
+  const values: Awaited<R>[] = [await pool.run(defined, ...refs), await pool.run<A, R>(bound, ...refs)];
+  return [values, defined.submit(...args), bound.submit(...refs)];
+}
+
+export async function wrapOne<T, R>(pool: Pool, one: Task<[T], R>, item: T, items: OrRef<T>[]): Promise<Awaited<R>[]> {
+  one.submit(item);
+  await pool.map<T, R>(one.with({ priority: 1 }), [item], { chunk: 2 });
+  return [await pool.run(one, items[0]!), ...(await pool.map(one, items))];
+}
+
+export function wrapPool(pool: Pool): Pick<Pool, "run" | "map"> {
+  return { run: (one, ...args) => pool.run(one, ...args), map: (one, items, options) => pool.map(one, items, options) };
+}
+
+export function wrapActor<T>(box: ActorProxy<{ swap(value: T): T }>, value: T): Promise<Awaited<T>> {
+  return box.swap(value);
+}
+
 export async function useChannel(store: Store) {
   using jobs = Channel.open<Features>(store, "jobs", { mode: "queue", overflow: "wait" });
   expectType<Promise<void>>()(jobs.send({ rows: new Float64Array(1), made: new Date() }));
@@ -219,4 +286,44 @@ export function useCollections(products: { sku: string; price: { net: number }; 
 export async function snapshots(store: Store, cache: Cache<string>): Promise<void> {
   expectType<boolean>()((await load(store, "shop.save", { once: true })).loaded);
   await save(cache, "pages.save", { onProgress: ({ bytes }) => expectType<number>()(bytes) });
+}
+
+export async function useRefsOfPool(pool: Pool, count: ObjectRef<number>, name: ObjectRef<string>) {
+  expectType<number[]>()(await pool.get<number>([count]));
+  expectType<[number, string]>()(await pool.get([count, name]));
+  // @ts-expect-error: a pool reads no names
+  await pool.get("name");
+  // @ts-expect-error: a ref has the type of its value
+  count satisfies ObjectRef<string>;
+  // @ts-expect-error: the value is only available from a store
+  count.value;
+}
+
+/** A method of a union can be called only if its signatures can be merged. */
+export async function useUnionOfCaches(cache: Cache<Error> | Cache<Date>, value: Error & Date) {
+  (await cache.getOrSet("key", () => value)) satisfies Error | Date;
+}
+
+/** Helpers that are generic in the value, over caches with and without a type argument. */
+export function useGenericHelpers<V>(untyped: Cache, typed: Cache<V>) {
+  function cached<T>(key: string, f: () => Promise<T>): Promise<T> {
+    return untyped.getOrSet(key, f);
+  }
+  function eager<T>(key: string, f: () => T): Promise<T> {
+    return untyped.getOrSet(key, f);
+  }
+  function either<T>(key: string, f: () => T | Promise<T>, ttl: (value: T) => number): Promise<T> {
+    return untyped.getOrSet(key, f, { ttl });
+  }
+  async function wrapped<T extends object>(key: string, f: (signal: AbortSignal) => Promise<T[]>): Promise<T[]> {
+    return await untyped.namespace("lists").getOrSet(key, ({ signal }) => f(signal), { ttl: list => list.length });
+  }
+  function memoized<A extends unknown[], R>(f: (...args: A) => Promise<R>): (...args: A) => Promise<R> {
+    return (...args) => untyped.getOrSet(JSON.stringify(args), async () => await f(...args));
+  }
+  function ofItsType(key: string, f: () => Promise<V>): Promise<V> {
+    return typed.getOrSet(key, f);
+  }
+  expectType<Promise<number>>()(cached("one", async () => 1));
+  return { eager, either, wrapped, memoized, ofItsType };
 }

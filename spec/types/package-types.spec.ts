@@ -11,6 +11,7 @@ const modules = join(root, "node_modules");
 const folder = temporaryFolder("types");
 const project = join(folder.path, "project");
 const installed = join(project, "node_modules", "plasmid-store");
+const mistakes = readFileSync(join(import.meta.dir, "task-mistakes.ts"), "utf8");
 let tarball: string;
 
 beforeAll(async () => {
@@ -22,7 +23,7 @@ beforeAll(async () => {
   // With the other extensions, the type parameter of an arrow function needs a comma.
   const consumer = readFileSync(join(import.meta.dir, "consumer.ts"), "utf8").replace("return <A>(", "return <A,>(");
   for (const extension of ["ts", "mts", "cts"]) await Bun.write(join(project, `consumer.${extension}`), consumer);
-  cpSync(join(root, "spec", "compat", "doubles.ts"), join(project, "doubles.ts"));
+  await Bun.write(join(project, "mistakes.ts"), mistakes.replaceAll("@ts-expect-error", ""));
   await Bun.write(join(project, "package.json"), `{ "type": "module" }`);
 }, 60_000);
 
@@ -79,21 +80,31 @@ const slow = ["nodenext, with @types/bun", "bundler, without", "esnext, without"
 
 for (const compiler of ["typescript", "typescript-5.9"]) {
   const { version } = (await Bun.file(join(modules, compiler, "package.json")).json()) as { version: string };
+  const compile = async (name: string, options: object, files: string[]) => {
+    const config = join(project, `${compiler}-${name.replace(/\W/g, "-")}.json`);
+    await Bun.write(config, JSON.stringify({ compilerOptions: { ...strictest, ...options }, files }));
+    const tsc = join(modules, compiler, "bin", "tsc");
+    // Version 5.9 would leave a cache in the folder of temporary files.
+    const env = { NODE_DISABLE_COMPILE_CACHE: "1" };
+    return await run([process.execPath, tsc, "-p", config], { cwd: project, env });
+  };
   const check = (name: string, options: object, files: string[]) =>
     test.concurrent(name, async () => {
-      const config = join(project, `${compiler}-${name.replace(/\W/g, "-")}.json`);
-      await Bun.write(config, JSON.stringify({ compilerOptions: { ...strictest, ...options }, files }));
-      const tsc = join(modules, compiler, "bin", "tsc");
-      // Version 5.9 would leave a cache in the folder of temporary files.
-      const env = { NODE_DISABLE_COMPILE_CACHE: "1" };
-      const { code, output } = await run([process.execPath, tsc, "-p", config], { cwd: project, env });
+      const { code, output } = await compile(name, options, files);
       expect([code, output]).toEqual([0, ""]);
     }, 240_000);
+  test.concurrent(`TypeScript ${version} says what to write instead of a call that would fail`, async () => {
+    const options = { ...moduleOptions.bundler, ...environments.without, skipLibCheck: true };
+    const { output } = await compile("mistakes", options, ["mistakes.ts"]);
+    const errors = output.split(/^(?=\S)/m).map(text => [Number(/\((\d+),/.exec(text)?.[1]), text]);
+    const advice = mistakes.split("\n").map(line => line.split("@ts-expect-error: ")[1]);
+    expect(errors).toEqual(advice.flatMap((text, i) => (text ? [[i + 2, expect.stringContaining(text)]] : [])));
+  }, 240_000);
   describe(`TypeScript ${version} finds no error`, () => {
     for (const [module, options] of Object.entries(moduleOptions)) {
       for (const [environment, globals] of Object.entries(environments)) {
         if (compiler === "typescript-5.9" && !slow.includes(`${module}, ${environment}`)) continue;
-        check(`${module}, ${environment}`, { ...options, ...globals }, ["consumer.ts", "doubles.ts"]);
+        check(`${module}, ${environment}`, { ...options, ...globals }, ["consumer.ts"]);
       }
     }
     // In CommonJS, the compiler turns imports into calls of require.

@@ -1,6 +1,7 @@
 import { type IncomingMessage, type Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { Connection, LEGACY_HEADERS, UPGRADE_PROTOCOL } from "./connection.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
+import { Connection, UPGRADE_PROTOCOL } from "./connection.ts";
 
 const upgrades = new WeakSet<IncomingMessage>();
 
@@ -34,13 +35,19 @@ export function routeUpgrades(server: Server): void {
   });
 }
 
-/** Completes the handshake of an authorized request. Aborting `signal` closes the connection. */
-export function accept(response: ServerResponse, contentType: string, signal: AbortSignal): Connection {
-  if (!upgrades.has(response.req)) {
-    response.writeHead(200, { "content-type": contentType, ...LEGACY_HEADERS }).flushHeaders();
-    return new Connection(response.req, response, signal);
-  }
+/**
+ * Completes the handshake of an authorized request. Aborting `signal` closes the connection.
+ *
+ * @throws InvalidArgumentError if the request is no upgrade
+ */
+export function accept(response: ServerResponse, signal: AbortSignal): Connection {
+  if (!upgrades.has(response.req))
+    throw new InvalidArgumentError(
+      "this path only opens connections",
+      {},
+      `Send a POST with "Upgrade: ${UPGRADE_PROTOCOL}" and no body, and let any proxy forward that header.`,
+    );
   const socket = response.socket!;
   socket.write(`HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: ${UPGRADE_PROTOCOL}\r\n\r\n`);
-  return new Connection(socket, socket, signal);
+  return new Connection(socket, signal);
 }

@@ -8,8 +8,9 @@ const LIMITS = { maxDepth: 32, maxElements: 4_000_000, code: false } as const;
 
 const EMPTY = new Uint8Array(0);
 
-/** Every release can read format 1. */
-const encoder = new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY, format: 1 });
+const encoder = new Encoder({ bufferThreshold: Number.POSITIVE_INFINITY });
+// The login compares releases, so it needs a format that all of them read.
+encoder.format = 1;
 
 /** Encodes a message for another node. @throws EncodeError; RangeError if the message is too large */
 export function encodeMessage(message: unknown): Uint8Array {

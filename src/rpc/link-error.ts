@@ -2,6 +2,6 @@ import { PlasmidError } from "../base/errors.ts";
 
 /**
  * A peer has refused a request, or sent an invalid frame. The code is `ERR_PLASMID_LINK` for a missing or invalid
- * signature, `ERR_PLASMID_LINK_VERSION` for incompatible protocol versions, or else that of the peer's own error.
+ * signature, or else that of the peer's own error.
  */
 export class LinkError extends PlasmidError {}

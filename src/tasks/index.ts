@@ -28,7 +28,6 @@ export {
   task,
 } from "./client/task.ts";
 export { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
-export { LinkedPool } from "./link/linked-pool.ts";
 export { Pool, type PoolOptions, type WorkerRange } from "./pool.ts";
 export { isWorker } from "./process/worker-mark.ts";
 export {
@@ -40,6 +39,7 @@ export {
   type TaskPlace,
   TaskQueueFullError,
   TaskUnknownError,
+  UnfinishedCallsError,
   WorkerDiedError,
 } from "./protocol/errors.ts";
 export { failedTask } from "./protocol/failure.ts";

@@ -1,10 +1,8 @@
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { checkInteger, checkOptionsStrict } from "../base/arguments.ts";
-import { race } from "../base/async/race.ts";
+import { checkInteger, checkOptions } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
-import { isTerminal, STDERR } from "../base/system/write-all.ts";
 import { type Duration, wholeMsOption } from "../base/units/duration.ts";
 import { parseSize, type Size } from "../base/units/size.ts";
 import { checkShared, isInProcess } from "../native/backend.ts";
@@ -12,27 +10,25 @@ import type { ObjectRef } from "../object/ref.ts";
 import { findEmptyContext } from "../runtime/context/empty-context.ts";
 import { attachmentOf } from "../store/access.ts";
 import { directoryOf } from "../store/admin/directory.ts";
-import { type OpenOptions, STORE_OPTION_NAMES } from "../store/options.ts";
+import { type OpenOptions, STORE_OPTION_NAMES, storeOptionsOf } from "../store/options.ts";
 import { Store } from "../store/store.ts";
-import type { ActorPool, FoundActor, NewActor } from "./client/actor.ts";
-import { putArguments } from "./client/call-sender.ts";
 import { importClasses } from "./client/class-imports.ts";
 import { PoolClient } from "./client/client.ts";
 import { currentCaller, currentContext } from "./client/context.ts";
 import { currentPool, enterPool } from "./client/current.ts";
-import { type Progress, ProgressBar } from "./client/progress.ts";
+import { type Progress, showProgress } from "./client/progress.ts";
 import type { Closable, CloseOptions } from "./client/shutdown.ts";
-import { checkRef, checkResources } from "./client/submit-options.ts";
+import { checkResources } from "./client/submit-options.ts";
 import { registerPool } from "./host/reloads.ts";
 import type { TaskHost } from "./host/task-host.ts";
 import { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
-import { checkCanSpawn, POOL_DEFAULTS } from "./process/child.ts";
-import { type SpawnedWorker, spawnAhead } from "./process/spawn-worker.ts";
+import { type Child, checkCanSpawn, POOL_DEFAULTS } from "./process/child.ts";
+import { spawnAhead } from "./process/spawn-ahead.ts";
 import { checkNotWorker, isWorker } from "./process/worker-mark.ts";
-import type { ActorAddress, ActorId, ActorInfo } from "./protocol/messages.ts";
-import type { MethodCall, TaskCall } from "./protocol/task-call.ts";
+import { putArguments } from "./protocol/arguments.ts";
+import type { ActorAddress, ActorId, Answers, Question, Subject } from "./protocol/messages.ts";
+import type { MethodCall, NewActor, TaskCall } from "./protocol/task-call.ts";
 import type { TraceEvent } from "./protocol/trace.ts";
-import { ACTOR_STOP_GRACE_MS } from "./timeouts.ts";
 import { stopReplay } from "./worker/replay.ts";
 
 const MAX_WORKERS = 1000;
@@ -45,11 +41,9 @@ export interface WorkerRange {
   max?: number;
   /** A worker beyond `min` exits after this idle time: milliseconds, or a string like `"1m"`. Default: 10,000. */
   idle?: Duration;
-  /** @deprecated Use `idle`. */
-  idleMs?: Duration;
 }
 
-const RANGE_NAMES = new OptionNames<WorkerRange>("workers", { min: 1, max: 1, idle: "or Ms" });
+const RANGE_NAMES = new OptionNames<WorkerRange>("workers", { min: 1, max: 1, idle: 1 });
 
 /** Validates the option `workers`. @throws InvalidArgumentError */
 function workerRangeOf(
@@ -61,7 +55,7 @@ function workerRangeOf(
     checkInteger(workers as number, "workers", 0, MAX_WORKERS, { store });
     return { min: workers as number, max: workers as number };
   }
-  checkOptionsStrict(workers, "{ min: 0, max: 8 }", RANGE_NAMES);
+  checkOptions(workers, "{ min: 0, max: 8 }", RANGE_NAMES);
   const { min = 0, max = Math.max(min, cpus) } = workers;
   checkInteger(min, "workers.min", 0, MAX_WORKERS, { store });
   checkInteger(max, "workers.max", Math.max(1, min), MAX_WORKERS, { store });
@@ -105,18 +99,18 @@ const OPEN_OPTION_NAMES = STORE_OPTION_NAMES.extend<PoolOptions>("Pool.open", {
   resources: 1,
   maxTasksPerWorker: 1,
   maxMemory: 1,
-  progress: 1,
-  keepAlive: 1,
+  progress: "boolean",
+  keepAlive: "boolean",
 });
 
 const CONNECT_OPTION_NAMES = STORE_OPTION_NAMES.extend<ConnectOptions>("Pool.connect", {
   socket: 1,
   queue: 1,
-  progress: 1,
-  logs: 1,
-  keepAlive: 1,
-  reconnectTimeout: "or Ms",
-  timeout: "or Ms",
+  progress: "boolean",
+  logs: "boolean",
+  keepAlive: "boolean",
+  reconnectTimeout: 1,
+  timeout: 1,
   signal: 1,
 });
 
@@ -133,18 +127,22 @@ const SELF = 0;
  * console.log(await pool.get(ref)); // 42
  * ```
  */
-export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
+export class Pool extends PoolClient implements AsyncDisposable {
   readonly store: Store;
   readonly workers: number;
   /** @internal */
   protected override readonly isHost = true;
   /** @internal */
-  protected override isLocal = true;
   readonly #host: TaskHost;
-  readonly #bar: ProgressBar | undefined;
+  readonly #endProgress: (() => void) | undefined;
   readonly #leave: () => void;
   readonly #unregister: () => void;
-  readonly #closable: Closable = { store: () => this.store, isIdle: () => this.#host.isIdle, stop: () => this.#stop() };
+  readonly #closable: Closable = {
+    store: () => this.store,
+    isIdle: () => this.#host.countCalls(undefined, 1, true) === 0,
+    countCalls: max => this.#host.countCalls(undefined, max),
+    stop: () => this.#stop(),
+  };
   #isClosed = false;
 
   private constructor(
@@ -152,7 +150,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     range: ReturnType<typeof workerRangeOf>,
     directory: string,
     options: PoolOptions,
-    spawned: SpawnedWorker[],
+    spawned: Child[],
   ) {
     super();
     // Loaded late, so that the workers load meanwhile. They import this file too, and never need a host.
@@ -169,7 +167,6 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
       maxWorkers: options.maxProcesses,
       directory,
       inlineStore: store,
-      isLocal: true,
       code,
       spawned,
       keepAlive,
@@ -177,16 +174,18 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     if (keepAlive === false) this.shutdown.keepAliveWhileBusy(this.#closable);
     this.#host.onEnd = () => this.wake(1);
     this.#host.onAllowance = (owner, count) => owner === SELF && this.allow(count);
-    if (options.progress && isTerminal(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
+    if (options.progress) this.#endProgress = showProgress(() => this.progress());
     attachmentOf(store).pendingReads.beforeBlocking.push((missing, deadline) => {
       const { scheduler, actorRegistry } = this.#host;
       const refuse = (why: string) => {
         const what = `getSync would deadlock: ${why} while this thread is blocked`;
         throw new InvalidArgumentError(what, { store: store.name }, "write await pool.get(ref)");
       };
-      if (missing.some(ref => scheduler.isWaiting(store, ref))) refuse("the task cannot be assigned to a worker");
+      if (missing.some(ref => scheduler.isWaiting(store, ref, deadline)))
+        refuse("the task cannot be assigned to a worker");
       if (!actorRegistry.flushBlocking(store, missing, deadline)) refuse("the actor cannot start the call");
     });
+    attachmentOf(store).staysOpen = true;
     this.#leave = enterPool(this);
     this.#unregister = registerPool(join(directory, store.name), this.#host.scheduler);
   }
@@ -209,9 +208,9 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    */
   static async open(name: string, options: PoolOptions = {}): Promise<Pool> {
     options ??= {};
-    checkOptionsStrict(options, "{ workers: 8 }", OPEN_OPTION_NAMES);
+    checkOptions(options, "{ workers: 8 }", OPEN_OPTION_NAMES);
     const { workers, queue, resources, maxTasksPerWorker, maxProcesses } = options;
-    const storeOptions = STORE_OPTION_NAMES.pick(options);
+    const storeOptions = storeOptionsOf(options);
     if (isWorker) await stopReplay();
     checkNotWorker(name);
     checkLimits(name, { maxProcesses });
@@ -227,7 +226,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     const range = isInProcess() ? { min: 0, max: 0 } : requested;
     if (range.max > 0) checkCanSpawn();
     const directory = directoryOf(storeOptions);
-    const spawned = spawnAhead(range.min, directory);
+    const spawned = spawnAhead(range.min);
     let store: Store | undefined;
     try {
       store = Store.open(name, { ...storeOptions, ...POOL_DEFAULTS });
@@ -239,7 +238,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
       throw error;
     } finally {
       // The host removes the workers that it adopts, so any that remain here are left over from a failed start.
-      for (const { child } of spawned.splice(0)) child.kill();
+      for (const child of spawned.splice(0)) child.kill();
     }
   }
 
@@ -259,7 +258,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     checkNotWorker(name);
     checkShared("Pool.connect");
     options ??= {};
-    checkOptionsStrict(options, "{ queue: 1000 }", CONNECT_OPTION_NAMES);
+    checkOptions(options, "{ queue: 1000 }", CONNECT_OPTION_NAMES);
     checkLimits(name, { queue: options.queue });
     return await ConnectedPool.open(name, options);
   }
@@ -269,15 +268,9 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     return this.#host.scheduler.state.topLevelCount;
   }
 
-  /**
-   * See `PoolClient.cancel`.
-   *
-   * @example `pool.cancel(slow.submit(1000));`
-   */
-  cancel(result: ObjectRef): void {
-    checkRef(result, "the task to cancel");
-    if (this.#isClosed || this.sender.cancel(result)) return;
-    this.#host.cancel(this.store, result);
+  /** @internal */
+  protected cancelSent(result: ObjectRef): void {
+    if (!this.#isClosed) this.#host.cancel(this.store, result);
   }
 
   /**
@@ -290,12 +283,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    */
   progress(): Progress {
     const { progress } = this.#host;
-    return { ...progress, waiting: progress.waiting + this.sender.deferredTaskCount };
-  }
-
-  /** @internal */
-  protected async runningCount(): Promise<number> {
-    return this.#host.countRunning(SELF, 0);
+    return { ...progress, waiting: progress.waiting + this.sender.deferred.taskCount };
   }
 
   /**
@@ -311,28 +299,15 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     return this.#host.scheduler.history.trace;
   }
 
-  /** @internal See `Actor.create`. */
-  async createActor({ module, type, args, rules, placement }: NewActor): Promise<ActorId> {
-    this.shutdown.checkAccepts(this);
-    this.checkOpen();
-    const create = async () =>
-      this.#host.createActor(
-        this.store,
-        { module, type, args: await putArguments(this.store, args, { isForLocalPool: true }), placement },
-        rules,
-        SELF,
-      );
-    return await this.shutdown.track(create());
+  /** @internal */
+  protected async startActor({ rules, ...actor }: NewActor): Promise<ActorId> {
+    const args = await putArguments(this.store, actor.args);
+    return await this.#host.createActor(this.store, { ...actor, args }, rules, SELF);
   }
 
-  /** @internal See `Actor.lookup`. */
-  findActor(name: string): Promise<FoundActor | undefined> {
-    return this.#host.findActor(name);
-  }
-
-  /** @internal See `Actor.list`. */
-  async listActors(): Promise<ActorInfo[]> {
-    return this.#host.listActors();
+  /** @internal */
+  async ask<Q extends Question>(question: Q, about: Subject<Q>): Promise<Answers[Q]> {
+    return await this.#host.answers[question](about, SELF, currentContext()?.actor);
   }
 
   /** @internal */
@@ -345,23 +320,18 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     host.callActor(actor, { ...call, origin });
   }
 
-  /** @internal */
-  protected endActor(actor: ActorAddress): Promise<void> {
-    return this.#host.endActor(actor);
-  }
-
   /**
-   * Stops the workers and closes the store. Unfinished tasks are cancelled.
+   * Waits for the tasks and actor calls that the pool has accepted, then stops the workers and closes the store.
    *
-   * With `drain`, first waits for the queued and running tasks and actor calls, and leaves the store open for reading
-   * results. A later `close()` closes it, or cuts the drain short.
+   * New calls are refused. After 30 seconds or `timeout`, the unfinished calls are cancelled, and the promise rejects.
+   * `drain: false` cancels them at once, also during an earlier `close`. `drain: true` leaves the store open for reading
+   * results, until a later `close()`.
    *
-   * @throws (rejects) InvalidArgumentError
+   * @throws (rejects) UnfinishedCallsError, after the pool has closed; InvalidArgumentError
    * @example
    * ```ts
    * const pool = await Pool.open("images", { workers: 1 });
-   * await pool.close({ drain: true, timeout: "30s" });
-   * await pool.close();
+   * await pool.close({ timeout: "1m" });
    * ```
    */
   close(options?: CloseOptions): Promise<void> {
@@ -369,19 +339,18 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   async #stop(): Promise<void> {
-    // Deferred actor calls get the same grace period as the sent ones.
-    const flushed = this.sender.close();
-    if (flushed !== undefined) await race(flushed, { timeoutMs: ACTOR_STOP_GRACE_MS });
+    this.sender.close();
     this.#isClosed = true;
     this.queueLimit = Infinity;
     this.#leave();
     this.#unregister();
-    this.#bar?.end();
+    this.#endProgress?.();
     try {
-      await this.#host.close();
+      await this.#host.close(0);
       // Deliver the errors of the calls that have just failed to their waiters, before the store closes.
       if (!this.store.closed) attachmentOf(this.store).waits.poll();
     } finally {
+      attachmentOf(this.store).staysOpen = false;
       this.wake(Infinity);
     }
   }

@@ -14,7 +14,7 @@ export const STUCK_WORKER_MS = 10_000;
 /** The same if one of the other tasks may be the one that blocks the thread. */
 export const BUSY_WORKER_MS = 600_000;
 
-/** How long the pending calls of a stopping actor may take to finish. */
+/** The grace period for the pending calls of an actor that stops without being disposed of, as when its creator exits. */
 export const ACTOR_STOP_GRACE_MS = 1000;
 
 /** The grace period for the pending calls of an actor that moves off a draining node. */
@@ -52,9 +52,6 @@ export const BUNDLE_SETTLE_MS = 5000;
 
 /** How long the arguments of a call wait for space. */
 export const ARGUMENT_SPACE_TIMEOUT_MS = 600_000;
-
-/** How long a closing client waits for space for its deferred actor calls, while none of them gets any. */
-export const CLOSE_SPACE_TIMEOUT_MS = 30_000;
 
 /** How long a result waits for space. */
 export const RESULT_SPACE_TIMEOUT_MS = 30_000;
@@ -132,6 +129,9 @@ export const REMOTE_SIZE_INTERVAL_MS = 100;
 /** How often the host checks on a worker with queued or timed tasks. Tasks that take longer are sent one at a time. */
 export const WORKER_POLL_MS = 10;
 
+/** Replaces `WORKER_POLL_MS` while a slot is free or too many are taken. Short tasks are reported more often. */
+export const IMBALANCE_POLL_MS = 2;
+
 /** How often the host checks for idle workers and stalls. */
 export const POOL_POLL_MS = 1000;
 
@@ -149,6 +149,9 @@ export const MAP_POLL_MS = 10;
 
 /** How often a draining pool checks whether its work has finished. */
 export const DRAIN_POLL_MS = 10;
+
+/** How long a client whose time to close is over waits for its server to count the unfinished calls. */
+export const CALL_COUNT_TIMEOUT_MS = 1000;
 
 /** How often a busy pool with `keepAlive: false` checks whether it may let its process exit. */
 export const KEEP_ALIVE_POLL_MS = 100;
@@ -169,7 +172,10 @@ export const ACTOR_WINDOW_MS = 50;
 export const ACTOR_LOOKUP_BACKOFF_MS = { initial: 2, max: 100 };
 
 /** How long `getOrCreate` retries a name that is taken although no actor is found. Longer than stopping an actor. */
-export const ACTOR_NAME_TIMEOUT_MS = 15_000;
+export const ACTOR_NAME_TIMEOUT_MS = 45_000;
+
+/** How often a generator checks that its stream can still be read, and a thread whether it may have dropped one. */
+export const UNREAD_STREAM_POLL_MS = 500;
 
 /** How often the host checks for actors that can no longer be called. */
 export const UNREACHABLE_ACTOR_POLL_MS = 500;
@@ -188,9 +194,6 @@ export const RECONNECT_BACKOFF_MS = { initial: 25, max: 1000 };
 
 /** The default of `ConnectOptions.reconnectTimeout`. */
 export const RECONNECT_TIMEOUT_MS = 30_000;
-
-/** How often a disconnected client checks for calls that have waited too long. */
-export const UNSENT_REQUEST_POLL_MS = 20;
 
 /** How long workers wait for the store's lock. It is long, so that a stopped process does not fail tasks. */
 export const WORKER_LOCK_TIMEOUT_MS = 3_600_000;

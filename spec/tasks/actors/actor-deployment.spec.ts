@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../../scripts/paths.ts";
-import type { HostReport } from "../../../src/tasks/host/report.ts";
+import type { HostReport } from "../../../src/server/tasks/host-report.ts";
 import { ServeProcess } from "../../server/serve.ts";
 import { until } from "../../support/until.ts";
 import { AppFolder, report } from "../app-folder.ts";

@@ -19,6 +19,7 @@ import { ServeProcess, TestFolder } from "../../server/serve.ts";
 import { collected } from "../../store/fresh.ts";
 import { scaled } from "../../support/long.ts";
 import { temporaryFolder } from "../../support/program.ts";
+import { ownTimeouts } from "../../support/timeouts.ts";
 import { until } from "../../support/until.ts";
 import { linesOf } from "../actor-classes.ts";
 import {
@@ -198,7 +199,8 @@ describe.each(["a pool", "a pool without workers", "a server"])("in %s", kind =>
   test("disposing of an actor rejects all held calls, even more than fit in the object table", async () => {
     const params = await Params.create();
     const calls = [params.wait(newFile()), ...range(2 * MAX_OBJECTS).map(i => params.apply(i))].map(errorOf);
-    await params[Symbol.asyncDispose]();
+    using _ = ownTimeouts({ closeMs: 20 });
+    await expect(params[Symbol.asyncDispose]()).rejects.toMatchObject({ count: calls.length });
     expect(await pool.run(units)).toEqual({});
     expect(new Set((await Promise.all(calls)).map(error => error.constructor))).toEqual(new Set([ActorDiedError]));
   });
@@ -209,9 +211,10 @@ describe.each(["a pool", "a pool without workers", "a server"])("in %s", kind =>
     const controller = new AbortController();
     const failed = errorOf(delegator.with({ signal: controller.signal }).run(file, gate));
     await until(() => linesOf(file).length > 0);
+    using _ = ownTimeouts({ closeMs: 20 });
     if (how === "times out") controller.abort();
     else if (how === "dies") process.kill(pid, "SIGKILL");
-    else await delegator[Symbol.asyncDispose]();
+    else await expect(delegator[Symbol.asyncDispose]()).rejects.toMatchObject({ count: 1 });
     expect(await failed).toBeInstanceOf(how === "times out" ? TaskCancelledError : ActorDiedError);
     await until(() => linesOf(file).at(-1) === "aborted");
   });
@@ -297,11 +300,11 @@ describe.each(["a pool", "a pool without workers", "a server"])("in %s", kind =>
     await delegator.start(background, gate);
     void errorOf(delegator.run(running, gate));
     await until(() => linesOf(running).length + linesOf(background).length === 2);
-    await client.close();
+    await client.close({ drain: false });
     await until(() => [running, background].every(file => linesOf(file).at(-1) === "aborted"));
   });
 
-  test("a client's exit cancels its actors that are not placed yet, and delivers its held calls", async () => {
+  test("a closing client delivers its held calls, and cancels its actors that are not placed yet", async () => {
     await using _holder = await Model.create({ args: [newFile()], resources: { gpu: 2 } });
     const client = await connect(5);
     const params = await Params.create({ name: "detached", detached: true, pool: client });
@@ -310,11 +313,13 @@ describe.each(["a pool", "a pool without workers", "a server"])("in %s", kind =>
     params.call.wait(gate);
     for (const i of range(100)) params.call.apply(i);
     await until(async () => (await Actor.list({ pool })).length === 3);
-    await client.close();
-    await until(async () => (await Actor.list()).length === 2);
+    const closed = client.close();
     touch(gate);
-    await using found = await Params.lookup("detached");
+    await using found = await Params.lookup("detached", { pool });
+    await until(async () => (await found.get()).length === 100);
     expect(await found.get()).toEqual(range(100));
+    await Promise.all([closed, client.close({ drain: false })]);
+    await until(async () => (await Actor.list()).length === 2);
   });
 });
 
@@ -387,7 +392,7 @@ test("closing a pool rejects pending actor calls with ActorDiedError, not with a
   const pool = await open({ workers: 0 });
   const actors = await Promise.all(range(3).map(() => Params.create()));
   const errors = actors.map(params => errorOf(params.wait(newFile())));
-  await pool.close();
+  await pool.close({ drain: false });
   for (const error of await Promise.all(errors)) expect(error).toBeInstanceOf(ActorDiedError);
 });
 

@@ -15,7 +15,7 @@ import {
 import { ServeProcess, TestFolder } from "../../server/serve.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { timeoutsEnv } from "../../support/timeouts.ts";
-import { until } from "../../support/until.ts";
+import { FOREVER_MS, until } from "../../support/until.ts";
 import { callWith, idOf, Journal, linesOf, listenBriefly, nameErrors, neverEnds, Plain } from "../actor-classes.ts";
 
 let files: ReturnType<typeof temporaryFolder>;
@@ -196,7 +196,7 @@ test("closing a pool aborts an endless call, and lets an actor dispose of its ow
   await journal.own(inner);
   const endless = errorOf(journal.listen());
   await until(() => linesOf(file).includes("listening"));
-  await pool.close();
+  await pool.close({ drain: false });
   expect(linesOf(file)).toEqual(["constructed", "listening", "aborted", "disposed at 0"]);
   expect(linesOf(inner)).toEqual(["disposed"]);
   expect(await endless).toBeInstanceOf(Error);
@@ -210,7 +210,7 @@ test.each([0, 1])(
     await Journal.create({ name: "kept", args: [file, "submits"] });
     const errors = [1, 2].map(() => errorOf(pool.run(neverEnds)));
     await until(() => pool.progress().running > 0);
-    await pool.close();
+    await pool.close({ drain: false });
     expect(linesOf(file)).toEqual(["constructed", "disposed at 7"]);
     for (const error of errors) expect(await error).toBeInstanceOf(TaskCancelledError);
   },
@@ -242,17 +242,38 @@ test("the clients of a server share one actor, which is disposed of with its cre
   expect(linesOf(shared)).toEqual(["constructed", "disposed at 3"]);
 });
 
-test("a server stops an actor whose dispose method throws, hangs or exits", async () => {
-  await using server = await serve(timeoutsEnv({ actorDisposeMs: 300 }));
+test("on a server, an actor that outlives its creator cannot create a named actor, which nothing would stop", async () => {
+  await using _server = await serve();
+  const owned = newFile();
+  const creator = await connect();
+  await Journal.create({ name: "owned", args: [owned] });
+  creator.store.put(await Journal.create({ args: [newFile()] }), { name: "survivor" });
+  await using pool = await connect();
+  const survivor = (await pool.store.get("survivor")) as Awaited<ReturnType<typeof Journal.create>>;
+  await creator.close();
+  await until(() => linesOf(owned).includes("disposed at 0"));
+  await expect(survivor.own(newFile(), "orphan")).rejects.toThrow("creator has exited");
+  await survivor.own(newFile());
+  pool.store.free("survivor");
+});
+
+test.each([
+  [
+    "throws",
+    "threw RangeError: cannot flush",
+    'The dispose method of actor "Journal" failed: RangeError: cannot flush',
+  ],
+  ["hangs", "within 300 ms", "its dispose method did not finish within 300 ms"],
+  ["exits", "its process exited", undefined],
+] as const)("a server stops an actor whose dispose method %s", async (behavior, how, logged) => {
+  await using server = await serve(timeoutsEnv({ actorDisposeMs: behavior === "hangs" ? 300 : FOREVER_MS }));
   await using _pool = await Pool.connect("main", { directory: stores.path, logs: false });
-  await Promise.all(
-    (["throws", "hangs", "exits"] as const).map(async behavior => {
-      const journal = await Journal.create({ args: [newFile(), behavior], restarts: 1 });
-      await journal[Symbol.asyncDispose]();
-      expect(await errorOf(journal.add(1))).toBeInstanceOf(ActorDiedError);
-    }),
-  );
+  const journal = await Journal.create({ args: [newFile(), behavior], restarts: 1 });
+  await expect(journal[Symbol.asyncDispose]()).rejects.toMatchObject({
+    code: "ERR_PLASMID_TASK",
+    message: expect.stringContaining(how),
+  });
+  expect(await errorOf(journal.add(1))).toBeInstanceOf(ActorDiedError);
   expect(await Actor.list()).toEqual([]);
-  await server.logged('The dispose method of actor "Journal" failed: RangeError: cannot flush');
-  await server.logged("its dispose method did not finish within 300 ms");
+  if (logged !== undefined) await server.logged(logged);
 });

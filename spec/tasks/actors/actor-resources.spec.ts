@@ -50,10 +50,11 @@ describe.each(["a pool", "a server"])("an actor's GPU in %s", kind => {
     await until(() => warn.mock.calls.length > 0);
     await model[Symbol.asyncDispose]();
     await waiting;
-    expect(warn.mock.calls).toEqual([
+    expect(warn.mock.calls as unknown[]).toEqual([
       [
         expect.stringContaining('the resource "gpu", held by actor "Model" named "big"'),
-        { type: "PlasmidWarning", code: "PLASMID_HELD_BY_ACTOR" },
+        "PlasmidWarning",
+        "PLASMID_HELD_BY_ACTOR",
       ],
     ]);
   }, 60_000);

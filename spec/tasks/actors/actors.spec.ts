@@ -5,6 +5,7 @@ import type { ObjectRef } from "../../../src/index.ts";
 import { ActorDiedError, Pool, TaskCancelledError, TaskError } from "../../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory } from "../../store/fresh.ts";
 import { temporaryFolder } from "../../support/program.ts";
+import { ownTimeouts } from "../../support/timeouts.ts";
 import { add, Counter, makeOwner, Recorder, record, useActor } from "../defined.ts";
 
 cleanUpAfterEach();
@@ -114,20 +115,21 @@ test("a call fails after its actor's `using` block has exited", async () => {
   await expect(counter.add(1)).rejects.toThrow(/"Counter.add" is gone: it was disposed, /);
 });
 
-test("a stopping actor finishes a short call, but does not wait for an endless one", async () => {
+test("a disposed actor fails an endless call", async () => {
   const counter = await Counter.create();
-  const short = counter.slowly(1);
   const endless = counter.wait().catch(error => error.message);
-  await counter[Symbol.asyncDispose]();
-  expect(await short).toBe(1);
+  using _ = ownTimeouts({ closeMs: 20 });
+  await expect(counter[Symbol.asyncDispose]()).rejects.toMatchObject({ count: 1 });
   expect(await endless).toContain('"Counter.wait" is gone: ');
 });
 
 test("a call of a generator method fails with the advice to return an array", async () => {
   await using counter = await Counter.create();
-  await expect(counter.each()).rejects.toThrow(/actor method "each" is a generator/);
+  // @ts-expect-error: the types refuse it too.
+  const each = () => counter.each();
+  await expect(each()).rejects.toThrow(/actor method "each" is a generator/);
   const loop = async () => {
-    for await (const _ of counter.each() as never as AsyncIterable<number>);
+    for await (const _ of each() as never as AsyncIterable<number>);
   };
   await expect(loop()).rejects.toThrow(/Return an array/);
 });

@@ -285,6 +285,20 @@ describe("held calls", () => {
     await Promise.all(waiting);
   });
 
+  test("that overtake others have a share of their own, and can be cancelled while they wait for it", async () => {
+    using _ = ownTimeouts({ stalledCallsMs: TIMEOUT_MS });
+    await using pool = await open();
+    await using resizer = await Resizer.create();
+    const [gate, input] = [resizer.call.awaitGate(), resize.submit(Uint8Array.of(1), 1)];
+    const behindGate = eachFrame(2, 0.75 * MIB, frame => pool.run(meetAfter, frame, 0, gate));
+    const refs = eachFrame(5, 0.75 * MIB, frame => meetAfter.submit(frame, 0, input));
+    await until(() => pool.store.stats().used > 3 * MIB);
+    for (const ref of refs.slice(2)) pool.cancel(ref);
+    for (const name of ["last", "gate"]) pool.store.put(true, { name, pin: true });
+    expect(await Promise.all([...behindGate, ...refs.slice(0, 2).map(ref => pool.get(ref))])).toEqual([0, 1, 0, 1]);
+    for (const ref of refs.slice(2)) await expect(pool.get(ref)).rejects.toThrow(TaskCancelledError);
+  });
+
   test.each([1, -1])("leave room for results if each has its own priority, in steps of %d", async step => {
     await using pool = await open();
     const calls = eachFrame(

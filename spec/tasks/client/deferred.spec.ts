@@ -1,12 +1,12 @@
 /** A value that waits for space needs none of its caller's refs and leases. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
 import { attempt } from "../../../src/base/attempt.ts";
 import { Channel } from "../../../src/channel/index.ts";
 import { SharedMap } from "../../../src/collections/index.ts";
 import { ObjectRef, type Store } from "../../../src/index.ts";
-import { maintenanceOf, pendingOf, valuesOf } from "../../../src/store/access.ts";
+import { maintenanceOf, pendingOf, refsOf, valuesOf } from "../../../src/store/access.ts";
 import { Pool } from "../../../src/tasks/index.ts";
-import { cleanUpAfterEach, directory, freshStore } from "../../store/fresh.ts";
+import { cleanUpAfterEach, directory, freshName, freshStore } from "../../store/fresh.ts";
 import { echo, type Parcel, Summer, sum, sumOf } from "../deferred-tasks.ts";
 
 cleanUpAfterEach();
@@ -72,8 +72,24 @@ async function check(store: Store, lend: (store: Store) => Lent, pass: (parcel: 
   expect(await result).toBe(expected);
 }
 
-const isHeld = (store: Store, ref: ObjectRef) => store.holders(ref).some(({ kind }) => kind === "handle");
+const isHeld = (store: Store, ref: ObjectRef) =>
+  store.contains(ref) && store.holders(ref).some(({ kind }) => kind === "handle");
 const lastOf = async <T>(values: Promise<T[]>) => (await values).at(-1);
+
+test.each([false, true])("a call that is refused releases each of its entries once (deferred: %p)", async isFull => {
+  const options = { workers: 1, capacity: "16MiB", lifetime: "last-close", directory, fullTimeout: 0 } as const;
+  await using pool = await Pool.open(freshName(), options);
+  const filler = isFull ? fill(pool.store) : undefined;
+  while (isFull && attempt(() => pool.store.put("x".repeat(500), { pin: true })) !== undefined);
+  const forget = spyOn(refsOf(pool.store), "forget");
+  const refused = pool.run(echo.with({ resources: { gpu: 1 } }), "x".repeat(1000) as never);
+  expect(pool.progress().waiting).toBe(Number(isFull));
+  filler?.[Symbol.dispose]();
+  await expect(refused).rejects.toThrow("gpu");
+  const tokens = forget.mock.calls.flat();
+  expect(tokens).toEqual([...new Set(tokens)]);
+  expect([...pool.store.objects()].filter(({ bytes }) => bytes >= 1000 && bytes < 2000)).toEqual([]);
+});
 
 describe("a call", () => {
   let pool: Pool;
@@ -161,7 +177,7 @@ describe.each(Object.keys(VALUES))("%s that waits for space", name => {
   test("in a generator's value", async () => {
     const store = freshStore({ fullTimeout: 0 });
     await check(store, VALUES[name]!, async parcel => {
-      const { ref } = await valuesOf(store).writer.putAsync(parcel, {}, "transient");
+      const { ref } = await valuesOf(store).writer.putAsync(parcel, {}, false);
       return sumOf(store.getSync(ref) as Parcel, store);
     });
   });
@@ -170,7 +186,7 @@ describe.each(Object.keys(VALUES))("%s that waits for space", name => {
     const store = freshStore({ fullTimeout: 0 });
     const result = pendingOf(store).promise() as ObjectRef<Parcel>;
     await check(store, VALUES[name]!, async parcel => {
-      await pendingOf(store).fulfilAsync(result, parcel, { timeoutMs: 30_000 });
+      await pendingOf(store).fulfilAsync(result, parcel, { timeout: 30_000 });
       return sumOf(store.getSync(result), store);
     });
   });
@@ -185,7 +201,10 @@ test("a deferred put releases its refs once it is stored", async () => {
   let stored: Promise<unknown>;
   {
     using _ = fill(store);
-    stored = Promise.all([channel.sendMany([parcel, parcel]), writer.putWhenFits(codec.encodeCopy(parcel), {})]);
+    stored = Promise.all([
+      channel.sendMany([parcel, parcel]),
+      writer.putWhenFits(codec.encoder.encodeCopy(parcel), {}),
+    ]);
     ref[Symbol.dispose]();
     expect(isHeld(store, ref)).toBe(true);
   }
@@ -197,7 +216,7 @@ test("deferred puts of one collection share one part", async () => {
   const store = freshStore();
   const { codec, writer } = valuesOf(store);
   const { parcel } = leased(store, ones());
-  const copies = [codec.encodeCopy(parcel.map), codec.encodeCopy(parcel.map)];
+  const copies = [codec.encoder.encodeCopy(parcel.map), codec.encoder.encodeCopy(parcel.map)];
   const refs = [...copies, parcel.map].map(value => writer.putWhenFits(value, {}));
   // Besides those: the leased object, and the part.
   expect([...store.objects()].length).toBe(refs.length + 2);

@@ -89,12 +89,12 @@ describe.each(POOLS)("the drain of %s", (_, open) => {
     expect(waiting.message).toContain("pool is closed");
   }, 30_000);
 
-  test("is cut short by a plain close, and does not begin with bad options", async () => {
+  test("is cut short by drain: false, and does not begin with bad options", async () => {
     const pool = await open();
     await expect(pool.close({ drain: "5s" as never })).rejects.toThrow(InvalidArgumentError);
     await expect(pool.close({ drain: true, timeout: -1 })).rejects.toThrow("timeout is -1");
     patient.submit();
-    await Promise.all([pool.close({ drain: true }), pool.close()]);
+    await Promise.all([pool.close({ drain: true }), pool.close({ drain: false })]);
     expect(pool.store.closed).toBe(true);
   }, 30_000);
 });

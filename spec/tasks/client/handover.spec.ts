@@ -1,5 +1,5 @@
 /** What arrives is the value as it was at the call, `return` or `yield`. */
-import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { capture } from "../../../src/codec/index.ts";
 import type { ObjectRef } from "../../../src/index.ts";
 import { privateCopy } from "../../../src/object/encoded.ts";
@@ -188,22 +188,18 @@ describe.each([1, 0])("a pool with %d workers", workers => {
     expect(await mapped).toEqual(upTo(9).map(n => n * 3));
   });
 
-  test.each([
-    ["exceed 256 KiB", new Uint8Array(300_000), new Uint8Array(1)],
-    ["can no longer be encoded", [], new WeakMap()],
-  ])("a task with `code` warns once if its variables %s", async (reason, first, later) => {
-    using warn = spyOn(process, "emitWarning").mockImplementation(() => {});
-    let data: object = first;
+  test("a task with `code` gets the current values of large variables, or is refused", async () => {
+    let data: object = new Uint8Array(300_000);
     const run = capture(
       () => (data as unknown[]).length,
       () => ({ data }),
     );
     const length = task(import.meta, "length", run, { code: true });
     const refs = [length.submit()];
-    data = later;
-    refs.push(length.submit(), length.submit());
-    expect(await Promise.all(refs.map(ref => pool.get(ref)))).toEqual([first.length, first.length, first.length]);
-    expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining(reason)]);
+    data = new WeakMap();
+    expect(() => length.submit()).toThrow("WeakMap");
+    data = [1];
+    expect(await pool.get([...refs, length.submit()])).toEqual([300_000, 1]);
   });
 });
 

@@ -116,7 +116,7 @@ describe("run", () => {
     const indexes = Array.from({ length: 3000 }, (_, i) => i);
     expect(await Promise.all(indexes.map(i => pool.run(tasks.add, i, 0)))).toEqual(indexes);
     const outcomes = Promise.allSettled(indexes.map(() => pool.run(tasks.stubborn)));
-    await pool.close();
+    await pool.close({ drain: false });
     expect((await outcomes).filter(({ status }) => status === "rejected")).toHaveLength(indexes.length);
   });
 
@@ -162,6 +162,7 @@ describe.each([0, 2])("run with %d workers", workers => {
     await expect(pool.run(tasks.fail, "no")).rejects.toThrow(TaskError);
     await expect(pool.run(tasks.wrongCount)).rejects.toThrow(/array of 2/);
     await expect(pool.run(tasks.aborted.with({ timeout: 10 }))).rejects.toThrow(TaskCancelledError);
+    // @ts-expect-error: the types refuse it too.
     await expect(pool.run(tasks.numbers, 1)).rejects.toThrow(/cannot run the generator "numbers"/);
     await expect(pool.run((() => 1) as never)).rejects.toThrow(InvalidArgumentError);
   });
@@ -177,4 +178,16 @@ describe.each([0, 2])("run with %d workers", workers => {
     await until(() => stored().every(ref => before.has(ref)));
     expect(await pool.run(tasks.sum, rows)).toBe(700_000);
   });
+});
+
+test.each([false, true])("map never passes on an item that has changed since the call, promises: %p", async isMixed => {
+  await using pool = await open(1);
+  const items = Array.from({ length: 60 }, () => new Uint8Array(1_000_000));
+  const map = () => pool.map(tasks.scribble, isMixed ? [Promise.resolve(items[0]) as never, ...items] : items);
+  const copied = map();
+  items[10]![0] = 1;
+  expect(new Set(await copied)).toEqual(new Set([0]));
+  const refused = map();
+  items[59]![999_999] = 1;
+  await expect(refused).rejects.toThrow(`Item ${isMixed ? 60 : 59} has changed since map was called`);
 });

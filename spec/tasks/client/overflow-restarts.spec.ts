@@ -207,6 +207,26 @@ describe.skipIf(!mayMount)("with a private temporary directory", () => {
     await expectRefusals(inner, `is not shared with process ${outer.pid}`);
   }, 60_000);
 
+  test("workers and actors start while the store's file system is full", async () => {
+    const code = `
+      const { writeFileSync } = await import("node:fs");
+      const { Resizer } = await import(${JSON.stringify(join(root, "spec/tasks/burst-tasks.ts"))});
+      const directory = process.env.TMPDIR + "/stores";
+      const full = await Pool.open("full", { directory, capacity: "2MiB", workers: 1, maxTasksPerWorker: 1 });
+      const run = async () => {
+        await using resizer = await Resizer.create({ pool: full });
+        return (await full.run(resize, await resizer.resize(Uint8Array.of(1), 2), 3)).length;
+      };
+      // These allocate the pages that the store needs.
+      await Promise.all([run(), run()]);
+      let error;
+      try { writeFileSync(directory + "/filler", new Uint8Array(16 * MIB)); } catch ({ code }) { error = code; }
+      console.log(JSON.stringify([error, await run()]));
+      process.exit(0);`;
+    const child = script(freshName(), code, { workers: 0 }, withTmpfs("size=16m"));
+    expect([await child.json(), await child.exited]).toEqual([["ENOSPC", 3], 0]);
+  }, 60_000);
+
   test("the limit follows the file system, and only results that are held fill it", async () => {
     const name = freshName();
     await expectRefusals(script(name, REFUSED, {}, withTmpfs("size=4m")), "is at its limit");

@@ -1,7 +1,6 @@
-// The memory of an object whose ref went through a local pool is reused, unless a process there has passed its id on.
+// The memory of an object whose ref went through a pool is reused.
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import type { ObjectRef } from "../../../src/index.ts";
-import { nextTurn } from "../../../src/runtime/time/clock.ts";
 import { Pool } from "../../../src/tasks/index.ts";
 import { directory } from "../../store/fresh.ts";
 import { until } from "../../support/until.ts";
@@ -37,33 +36,20 @@ test.each<[string, Use]>([
   expect(peak).toBeLessThan(300 * MIB);
 });
 
-/** Uses a new object, and returns whether it outlasts many others after all processes have released it. */
-async function staysAfter(use: Use): Promise<boolean> {
+test.each<[string, Use]>([
+  ["only been read", ref => pool.run(tasks.firstInside, [ref])],
+  ["become text in a task", ref => pool.run(tasks.textOf, [ref])],
+  ["become text in a subtask", ref => pool.run(tasks.textInSubtask, [ref])],
+  ["become text in an actor, after its call", ref => reader.keep([ref]).then(() => reader.releaseAsText())],
+  ["been in a result", ref => pool.run(tasks.giveBack, [ref]).then(([back]) => back![Symbol.dispose]())],
+  ["been in a value that a task has put", ref => pool.run(tasks.putInside, [ref])],
+])("an object goes with its last ref if that has %s", async (_, use) => {
   const { store } = pool;
   const ref = store.put(frame);
   await use(ref);
   ref[Symbol.dispose]();
   await until(() => {
     store.internals.gc.collectAll();
-    return !store.contains(ref) || store.holders(ref).length === 0;
+    return !store.contains(ref);
   });
-  for (let i = 0; i < 200; i++) {
-    store.put(frame)[Symbol.dispose]();
-    await nextTurn();
-  }
-  return store.contains(ref);
-}
-
-test("an object that tasks have only read is removed", async () => {
-  expect(await staysAfter(ref => pool.run(tasks.firstInside, [ref]))).toBe(false);
-});
-
-test.each<[string, Use]>([
-  ["become text in a task", ref => pool.run(tasks.textOf, [ref])],
-  ["become text in a subtask", ref => pool.run(tasks.textInSubtask, [ref])],
-  ["become text in an actor, after its call", ref => reader.keep([ref]).then(() => reader.releaseAsText())],
-  ["been in a result", ref => pool.run(tasks.giveBack, [ref]).then(([back]) => back![Symbol.dispose]())],
-  ["been in a value that a task has put", ref => pool.run(tasks.putInside, [ref])],
-])("an object stays if its id has %s", async (_, use) => {
-  expect(await staysAfter(use)).toBe(true);
 });

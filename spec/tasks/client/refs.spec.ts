@@ -60,7 +60,9 @@ describe("refs", () => {
   test("stay valid after the pool that created their objects has closed", async () => {
     const store = freshStore();
     const own = await Pool.open(store.name, { workers: 1, directory });
-    const done = store.parse(String(own.store.put("kept")));
+    const original = own.store.put("kept");
+    const done = store.parse(String(original));
+    original[Symbol.dispose]();
     const result = tasks.later.submit(0, 5);
     await own.get(result);
     const kept = store.put([store.parse(String(result)), done]);

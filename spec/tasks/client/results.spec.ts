@@ -55,6 +55,31 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     expect(await pool.map<number, number[]>(tasks.wrap as never, [7])).toEqual([[7]]);
   });
 
+  test("returns as many refs as a call asks for", async () => {
+    for (const returns of [1, 3]) {
+      const refs = tasks.countTo.with({ returns }).submit(returns);
+      expect(await pool.get(refs)).toEqual([0, 1, 2].slice(0, returns));
+    }
+    expect(await pool.run(tasks.countTo.with({ returns: 2 }), 2)).toEqual([0, 1]);
+    expect(await pool.get(tasks.countTo.submit(1))).toEqual([0]);
+    await expect(pool.get(tasks.split.with({ returns: 1 as never }).submit("a"))).rejects.toThrow(/an array of 1 /);
+    for (const returns of [0, 1.5, 1e9]) expect(() => tasks.countTo.with({ returns })).toThrow(/returns/i);
+    expect(() => tasks.numbers.with({ returns: 2 })).toThrow(/cannot use returns/);
+  });
+
+  test("passes the `args` of a map after each item, as they were at the call", async () => {
+    const pending = tasks.sleep.submit(50);
+    expect(await pool.map(tasks.add, [1, pool.store.put(2), 3], { args: [pending], chunk: 2 })).toEqual([51, 52, 53]);
+    const [stored, changed] = [pool.store.put(new Map([["a", 1]])), { nested: [pool.store.put(0)], n: 1 }];
+    const items = Array.from({ length: 200 }, (_, i) => i);
+    const mapped = pool.map(tasks.listOf, items.values(), { args: [stored, changed] });
+    stored[Symbol.dispose]();
+    changed.n = 2;
+    expect(await mapped).toEqual(items.map(i => [i, new Map([["a", 1]]), { nested: [expect.anything()], n: 1 }]));
+    await expect(pool.map(tasks.add, [1], { args: [tasks.fail.submit("no model")] })).rejects.toThrow(/no model/);
+    await expect(pool.map(tasks.listOf, [1], { args: 1 as never })).rejects.toThrow(/args is not an array/i);
+  });
+
   test("retries only the item of a chunk that fails", async () => {
     using folder = temporaryFolder("chunk");
     const files = ["a", "b", "c"].map(name => join(folder.path, name));

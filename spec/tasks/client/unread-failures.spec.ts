@@ -32,6 +32,7 @@ async function warningsOf(workers: number, main: string): Promise<string[]> {
     const untilAborted = () => new Promise(resolve => taskContext().signal.addEventListener("abort", resolve)).then(fail);
     const hang = task(import.meta, "hang", untilAborted);
     const Thing = actor(import.meta, "Thing", class { fail() { fail(); } hang() { return untilAborted(); } });
+    const relay = task(import.meta, "relay", thing => Pool.current.store.get("go").then(() => thing.fail()));
     const quietly = async read => { try { await read(); } catch {} };
     if (import.meta.main) {
       const pool = await Pool.open("unread", { capacity: "8MiB", lifetime: "last-close", workers: ${workers} });
@@ -88,6 +89,19 @@ test.each([0, 1])("failures that are read or requested cause no warning, with %d
   expect(await warningsOf(workers, main)).toEqual([]);
 });
 
+test.each([0, 1])(
+  "a task that fails because its actor was disposed causes a warning, with %d workers",
+  async workers => {
+    const main = `
+    const thing = await Thing.create();
+    relay.submit(thing);
+    await thing[Symbol.asyncDispose]();
+    store.put(1, { name: "go" });
+    await pool.close();`;
+    expect(await warningsOf(workers, main)).toEqual(["Thing.fail"]);
+  },
+);
+
 test("the warning comes when the ref is dropped, or else at exit", async () => {
   const main = `
     let count = 0;
@@ -143,11 +157,11 @@ test("a client of a server is warned", async () => {
   expect(warnings).toEqual([expect.stringContaining("too early"), expect.stringContaining("ActorDiedError")]);
 });
 
-test("the text of a failure decides whether it was requested only if an earlier release wrote it", async () => {
+test("a flag says whether a failure was requested, not its text, and is passed on", async () => {
   const errorOf = (data: FailureData) => Promise.try(failedTask, data).catch((error: Error) => error);
-  const old = { kind: "actor", message: "it was disposed, or its pool closed", task: "T", pid: 0 } as const;
-  const reworded = new Failure({ ...old, message: "stopped", isRequested: true });
+  const plain = { kind: "actor", message: "it was disposed, or its pool closed", task: "T", pid: 0 } as const;
+  const reworded = new Failure({ ...plain, message: "stopped", isRequested: true });
   const passedOn = failureOf(await errorOf(reworded.data), { task: "parent", pid: 1 });
-  const errors = await Promise.all([old, new Failure(old).data, reworded.data, passedOn.data].map(errorOf));
-  expect(errors.map(error => requestedErrors.has(error))).toEqual([true, false, true, true]);
+  const errors = await Promise.all([new Failure(plain).data, reworded.data, passedOn.data].map(errorOf));
+  expect(errors.map(error => requestedErrors.has(error))).toEqual([false, true, true]);
 });

@@ -7,7 +7,7 @@ import { useClock } from "../../../src/runtime/time/clock.ts";
 import { realClock } from "../../../src/runtime/time/real-clock.ts";
 import { ModuleRules } from "../../../src/tasks/code/module-rules.ts";
 import { ServedCode } from "../../../src/tasks/code/served-code.ts";
-import { relativeHashOf, versionOf } from "../../../src/tasks/code/version.ts";
+import { versionOf } from "../../../src/tasks/code/version.ts";
 import { Pool, task } from "../../../src/tasks/index.ts";
 import { findWorkerProgram } from "../../../src/tasks/process/child.ts";
 import { ServeProcess } from "../../server/serve.ts";
@@ -94,6 +94,20 @@ describe("the version of a module", () => {
     expect([statSync(file).mtimeMs, seen.has(versionOf(module))]).toEqual([1e6, false]);
   }, 120_000);
 
+  test("equals no other if its packages cannot be resolved", () => {
+    using folder = temporaryFolder("graph");
+    for (const name of ["a", "b"])
+      write(join(folder.path, name), { "main.ts": 'import "pkg";', "node_modules/pkg/index.js": name });
+    using _spawn = spyOn(process.getBuiltinModule("node:child_process"), "spawnSync").mockReturnValue({
+      status: 1,
+    } as never);
+    using warning = spyOn(process, "emitWarning").mockReturnValue();
+    const [a, b] = ["a", "b"].map(name => versionOf(join(folder.path, name, "main.ts")));
+    expect(a).not.toBe(b);
+    expect(versionOf(join(folder.path, "a", "main.ts"))).toBe(a!);
+    expect(warning.mock.calls.map(call => call.at(-1))).toEqual(Array(2).fill("PLASMID_IMPORTS_NOT_SCANNED"));
+  });
+
   test("ignores paths, times, other files, and packages for one platform", () => {
     using folder = temporaryFolder("graph");
     write(join(folder.path, "a"), APP);
@@ -108,14 +122,14 @@ describe("the version of a module", () => {
     expect(versionOf(join(folder.path, "deeper/b/main.ts"))).toBe(versionOf(join(folder.path, "a/main.ts")));
   }, 60_000);
 
-  test("begins with the hash that release 0.3 compares", () => {
+  test("keeps the hash that lineage files have recorded", () => {
     using folder = temporaryFolder("graph");
     const main = 'import "plasmid-store/tasks"; import "node:fs"; import "./a.ts"; import "./b.ts";';
     write(folder.path, { "main.ts": main, "a.ts": "a", "b.ts": "b", "node_modules/pkg/index.js": "" });
     const hashOf = (...texts: string[]) => Bun.SHA256.hash(texts.join("\0"), "hex");
     expect(versionOf(join(folder.path, "main.ts"))).toBe(hashOf(main, "b", "a"));
     write(folder.path, { "a.ts": 'import "pkg"' });
-    expect(relativeHashOf(versionOf(join(folder.path, "main.ts")))).toBe(hashOf(main, "b", 'import "pkg"'));
+    expect(versionOf(join(folder.path, "main.ts")).split(".")[0]).toBe(hashOf(main, "b", 'import "pkg"'));
   }, 60_000);
 
   test("matches its bundle, even if this process has already resolved an earlier version", async () => {

@@ -7,16 +7,16 @@ import { Store, VersionError } from "../../../src/index.ts";
 import { Actor, Pool, WorkerDiedError } from "../../../src/tasks/index.ts";
 import { findWorkerProgram } from "../../../src/tasks/process/child.ts";
 import { workerVersionError } from "../../../src/tasks/process/worker-version.ts";
+import { OWN_RELEASE } from "../../../src/tasks/protocol/release.ts";
 import own from "../../../src/tasks/protocol.json" with { type: "json" };
 import { ServeProcess, TestFolder } from "../../server/serve.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { until } from "../../support/until.ts";
 import * as tasks from "../defined.ts";
 
-// spec/compat/processes.spec.ts has the compatible cases, with real copies of earlier releases.
-
-const LATER = { ...own, version: own.version + 1 };
-const OWN_TEXT = `task protocol ${own.version} and store layout ${own.layout}`;
+const LATER = { ...own, sharing: own.sharing + 1 };
+const LATER_TEXT = `release 7.0.0 (sharing number ${LATER.sharing})`;
+const OWN_TEXT = `release ${OWN_RELEASE.release} (sharing number ${own.sharing})`;
 
 /** An application with a copy of the package that declares any protocol. Its worker program counts its starts, and runs the real one. */
 class App implements Disposable {
@@ -28,7 +28,7 @@ class App implements Disposable {
 
   constructor(protocol: unknown) {
     mkdirSync(join(this.copy, "src", "tasks", "worker"), { recursive: true });
-    writeFileSync(join(this.copy, "package.json"), '{ "name": "plasmid-store" }');
+    writeFileSync(join(this.copy, "package.json"), '{ "name": "plasmid-store", "version": "7.0.0" }');
     writeFileSync(this.#starts, "");
     writeFileSync(
       join(this.copy, "src", "tasks", "worker", "main.ts"),
@@ -52,23 +52,30 @@ class App implements Disposable {
 }
 
 test.each([
-  [LATER, `uses task protocol ${LATER.version} and store layout ${own.layout}`],
-  [{ ...own, layout: own.layout + 1 }, `uses task protocol ${own.version} and store layout ${own.layout + 1}`],
-  [null, "has an unreadable src/tasks/protocol.json"],
-  [{ version: "one" }, "has an unreadable src/tasks/protocol.json"],
+  [LATER, LATER_TEXT],
+  [{ version: own.version, layout: own.layout }, "release 7.0.0 (sharing number 0)"],
+  [null, "release 7.0.0 (sharing number 0)"],
 ])("a package copy that declares %j is incompatible", (protocol, found) => {
   using app = new App(protocol);
   expect(workerVersionError(findWorkerProgram([app.path]))).toMatchObject({
     code: "ERR_PLASMID_VERSION",
-    message: expect.stringContaining(`${app.copy} ${found}, but their host uses ${OWN_TEXT}. Install`),
+    message: expect.stringContaining(
+      `${app.copy} has ${found}, which cannot work with ${OWN_TEXT} of their host, process ${process.pid}. Install`,
+    ),
   });
+});
+
+test("a later release with the same sharing number is compatible", () => {
+  using app = new App({ sharing: own.sharing });
+  expect(workerVersionError(findWorkerProgram([app.path]))).toBeUndefined();
 });
 
 test("a package copy without a worker program is incompatible", () => {
   using app = new App(own);
   rmSync(join(app.copy, "src"), { recursive: true });
-  expect(() => findWorkerProgram([app.path])).toThrow(VersionError);
-  expect(() => findWorkerProgram([app.path])).toThrow(`${app.copy} has no worker program`);
+  const error = workerVersionError(findWorkerProgram([app.path]));
+  expect(error).toBeInstanceOf(VersionError);
+  expect(error!.message).toContain(`${app.copy} has release 7.0.0`);
 });
 
 test("a server does not start with an incompatible package copy, and leaves no store", async () => {
@@ -112,26 +119,43 @@ test("while the installed package is incompatible, tasks and actors fail and no 
   expect(await pool.get(both.submit(2, 2))).toBe(4);
 }, 60_000);
 
-test("a server refuses a client with another task protocol", async () => {
+/** Connects through a proxy that edits what the client and the server say. */
+async function connectThrough(edits: { client?: [RegExp, string]; server?: [RegExp, string] }): Promise<unknown> {
   using stores = new TestFolder();
-  await using server = await ServeProcess.start(stores.path, ["--capacity", "16MiB", "--workers", "1"]);
-  // Turns the real client into one of a later release.
+  const flags = ["--capacity", "16MiB", "--workers", "1", "--modules", join(import.meta.dir, "..")];
+  await using server = await ServeProcess.start(stores.path, flags);
+  const edited = (part: unknown, edit?: [RegExp, string]) => (edit ? String(part).replace(...edit) : String(part));
   const proxy = createServer(client => {
     const upstream = connect(server.socket);
-    client.on("data", part =>
-      upstream.write(String(part).replace(/(plasmid-task-protocol:) \d+/, `$1 ${LATER.version}`)),
-    );
+    client.on("data", part => upstream.write(edited(part, edits.client)));
+    upstream.on("data", part => client.write(edited(part, edits.server)));
     client.on("close", () => upstream.destroy());
+    upstream.on("end", () => client.end());
     for (const socket of [client, upstream]) socket.on("error", () => client.destroy());
-    upstream.pipe(client);
   });
   const socket = join(stores.path, "proxy.sock");
   await new Promise<void>(resolve => proxy.listen(socket, resolve));
   using _closing = { [Symbol.dispose]: () => void proxy.close() };
-  await expect(Pool.connect("main", { directory: stores.path, socket })).rejects.toMatchObject({
+  await using pool = await Pool.connect("main", { directory: stores.path, socket });
+  return await pool.run(tasks.add, 1, 2);
+}
+
+const asClient = (sharing: number): [RegExp, string] => [/(plasmid-release:) \S+ \S+/, `$1 ${sharing} 7.0.0`];
+const asServer = (sharing: number): [RegExp, string] => [
+  /"sharing":\d+,"release":"[^"]*"/,
+  `"sharing":${sharing},"release":"7.0.0"`,
+];
+
+test.each([
+  ["client", { client: asClient(LATER.sharing) }, `the client, process ${process.pid}, has ${LATER_TEXT}`],
+  ["server", { server: asServer(LATER.sharing) }, `proxy.sock has ${LATER_TEXT}`],
+])("a %s with another sharing number is refused", async (_, edits, text) => {
+  await expect(connectThrough(edits)).rejects.toMatchObject({
     code: "ERR_PLASMID_VERSION",
-    message: expect.stringContaining(
-      `client uses task protocol ${LATER.version}, but the server uses task protocol ${own.version}`,
-    ),
+    message: expect.stringContaining(`${text}, which cannot work with ${OWN_TEXT}`),
   });
+});
+
+test("a client and a server of different releases with the same sharing number work together", async () => {
+  expect(await connectThrough({ client: asClient(own.sharing), server: asServer(own.sharing) })).toBe(3);
 });

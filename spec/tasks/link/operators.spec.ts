@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { root } from "../../../scripts/paths.ts";
 import { idText, type ObjectRef } from "../../../src/object/ref.ts";
 import type { Demand } from "../../../src/server/tasks/demand.ts";
-import type { HostReport } from "../../../src/tasks/host/report.ts";
+import type { HostReport } from "../../../src/server/tasks/host-report.ts";
 import { ActorDiedError, type ConnectedPool, Pool, TaskCancelledError } from "../../../src/tasks/index.ts";
 import { run } from "../../cli/plasmid.ts";
 import { ServeProcess, TestFolder } from "../../server/serve.ts";
@@ -143,20 +143,6 @@ test("an actor is stopped by its name or ID, is disposed of, and does not restar
   expect(await pending).toBeInstanceOf(ActorDiedError);
   expect(String(await pending)).toContain("it was stopped by an operator");
   await expect(named.add(1)).rejects.toThrow("it was stopped by an operator");
-});
-
-test("the commands say that a server without these routes is too old", async () => {
-  const socket = join(folder.path, "old.sock");
-  const error = { code: "ERR_PLASMID_ROUTE", message: "unknown path: see /v1/openapi.json" };
-  await using _old = Bun.serve({
-    unix: socket,
-    fetch: ({ method }) =>
-      method === "GET" ? Response.json({ stores: [{ name: "main" }] }) : Response.json({ error }, { status: 404 }),
-  });
-  expect(await run(["actors", "--socket", socket, "--stop", "visits"])).toMatchObject({
-    code: 1,
-    err: expect.stringContaining("the server is too old to stop an actor"),
-  });
 });
 
 test("the metrics show the demand of tasks that could start, and the age of the oldest", async () => {

@@ -1,12 +1,13 @@
 import { expect, spyOn, test } from "bun:test";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createConnection, createServer } from "node:net";
 import { join } from "node:path";
 import { root } from "../../../scripts/paths.ts";
 import { InvalidArgumentError, NodeUnavailableError, ObjectLostError } from "../../../src/base/errors.ts";
 import { Store } from "../../../src/index.ts";
-import type { HostReport } from "../../../src/tasks/host/report.ts";
+import type { HostReport } from "../../../src/server/tasks/host-report.ts";
 import { ActorDiedError, type ConnectOptions, Pool, TaskCancelledError, task } from "../../../src/tasks/index.ts";
-import { reportOf, TestCluster } from "../../cluster/cluster.ts";
+import { PATIENT, reportOf, TestCluster, TestNode } from "../../cluster/cluster.ts";
 import { patiently, StuckLock } from "../../paused/injector.ts";
 import { ServeProcess, TestFolder } from "../../server/serve.ts";
 import { outputOf } from "../../support/child-output.ts";
@@ -157,7 +158,7 @@ test("closing a pool during an outage cancels its calls for other readers", asyn
   await app.has(1);
   await app.kill();
   const refs = [sent, tasks.add.submit(1, 2)].map(ref => other.parse(String(ref)));
-  await app.pool.close();
+  await app.pool.close({ drain: false });
   for (const ref of refs) expect(await errorOf(other.get(ref))).toBeInstanceOf(TaskCancelledError);
   expect(() => tasks.add.with({ pool: app.pool }).submit(1, 2)).toThrow(/pool is closed/);
 });
@@ -189,10 +190,29 @@ test.skipIf(withoutDirectory)(
   async () => {
     using files = temporaryFolder("reconnect");
     const [gate, log] = [join(files.path, "gate"), join(files.path, "log")];
-    await using cluster = await TestCluster.start(1, [...ARGS, "--workers", "1"]);
+    await using cluster = await TestCluster.start(0);
+    // The way of the client's node to the directory. While `mayJoin` is pending, it holds back a registration.
+    let mayJoin: Promise<unknown> = Promise.resolve();
+    await using _proxy = createServer(node => {
+      const directory = createConnection(cluster.directory.socket);
+      let sent: Promise<unknown> = Promise.resolve();
+      node.on("data", bytes => {
+        if (bytes.includes("REPLACED")) sent = sent.then(() => mayJoin);
+        sent = sent.then(() => void directory.write(bytes));
+      });
+      for (const socket of [node, directory]) socket.on("error", () => {}).on("close", () => node.destroy());
+      node.on("close", () => directory.destroy());
+      directory.pipe(node);
+    })
+      .listen(`${cluster.directory.socket}-proxy`)
+      .unref();
+    await using home = new TestNode({ url: `${cluster.directory.url}-proxy` }, [...ARGS, "--workers", "1"], {
+      timeouts: PATIENT,
+    });
+    await home.start();
+    await home.connect();
     const other = await cluster.add([...ARGS, "--workers", "1", "--resources", "other=1"]);
-    await cluster.untilComplete();
-    const home = cluster.nodes[0]!;
+    await until(async () => (await home.connection.nodes()).length === 2);
     await using remote = await Pool.connect("main", { directory: other.folder.path });
     await tasks.Counter.create({ name: "far", args: [5], pool: remote });
     await using pool = await Pool.connect("main", { directory: home.folder.path });
@@ -204,12 +224,9 @@ test.skipIf(withoutDirectory)(
     await until(async () => (await reportOf(other)).running === 1);
     await home.kill();
     // Let the client reach the new server before that can join the cluster.
-    cluster.directory.freeze();
     using opens = spyOn(Store, "open");
-    const started = home.start();
-    await until(() => opens.mock.calls.length > 0);
-    cluster.directory.resume();
-    await started;
+    mayJoin = until(() => opens.mock.calls.length > 0);
+    await home.start();
     writeFileSync(gate, "");
     expect([await pool.get(running), await pool.get(finished), runsIn(log)]).toEqual(["again", 1, 1]);
     expect(await counter.add(1)).toBe(6);

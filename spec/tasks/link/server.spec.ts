@@ -5,7 +5,7 @@ import { root } from "../../../scripts/paths.ts";
 import { InvalidArgumentError, NodeUnavailableError } from "../../../src/base/errors.ts";
 import { capture } from "../../../src/codec/index.ts";
 import { Connection } from "../../../src/rpc/connection.ts";
-import type { HostReport } from "../../../src/tasks/host/report.ts";
+import type { HostReport } from "../../../src/server/tasks/host-report.ts";
 import {
   type ActorProxy,
   type ConnectedPool,
@@ -167,10 +167,8 @@ test("options that would have no effect, or close the connection, are refused", 
   for (const call of calls) await expect(call()).rejects.toThrow(InvalidArgumentError);
 });
 
-test("a misspelt option causes a warning", () => {
-  using warn = spyOn(process, "emitWarning").mockImplementation(() => undefined);
-  for (let i = 0; i < 64; i++) tasks.add.with({ timeuot: 5 } as never);
-  expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining('Did you mean "timeout"?')]);
+test("a misspelt option is refused", () => {
+  expect(() => tasks.add.with({ timeuot: 5 } as never)).toThrow('Did you mean "timeout"?');
 });
 
 test("a result can reuse the space of a ref that its task has waited for", async () => {
@@ -186,6 +184,33 @@ test("the tasks of a killed program are cancelled", async () => {
   // The tasks of the killed program would keep both workers busy for a minute.
   expect(await pool.get(tasks.add.submit(4, 5), { timeout: 20_000 })).toBe(9);
 }, 60_000);
+
+test.each(["arguments", "arguments in its own pool"])(
+  "a killed program leaves none of its %s in the store",
+  async work => {
+    const { store } = pool;
+    const count = () =>
+      [...store.objects()].filter(({ state, bytes }) => state === "sealed" && Math.floor(bytes / 1000) === 1000).length;
+    const { used } = store.stats();
+    const child = startClient(work);
+    await child.stdout.getReader().read();
+    expect(count()).toBe(8);
+    child.kill("SIGKILL");
+    await until(() => {
+      store.internals.maintenance.reap();
+      return count() === 0 && store.stats().used < used + 1_000_000;
+    });
+  },
+  60_000,
+);
+
+test("the ref of `near` may be disposed of once the call is made", async () => {
+  const near = pool.store.put(0);
+  const [sum, creating] = [tasks.add.with({ near }).submit(1, 2), tasks.Counter.create({ near })];
+  near[Symbol.dispose]();
+  await using counter = await creating;
+  expect([await pool.get(sum), await counter.add(1)]).toEqual([3, 1]);
+});
 
 test("a result outlives its killed program while another one has a ref", async () => {
   const child = startClient("result");
@@ -337,7 +362,7 @@ test("a stopping server finishes running tasks, and a killed server loses them",
   const lost = tasks.stubborn.with({ pool: again }).submit();
   await until(async () => (await reportOf(second)).running > 0);
   // The answer follows the server's acknowledgement of the task.
-  await again.listActors();
+  await again.ask("listActors", undefined);
   second.child.kill("SIGKILL");
   const { message } = await again.get(lost).catch(error => error);
   expect(message).toMatch(/^The process that was to create the object has exited .+ Submit the task again\.$/);

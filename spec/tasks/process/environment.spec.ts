@@ -17,7 +17,8 @@ const app = new AppFolder({
   "bunfig-preload.ts": `${preload("bunfig")} globalThis.early = process.argv.slice(2);`,
   "a.ts": `await Bun.sleep(1); process.on("message", () => {}); process.send?.("ready"); ${preload("a")}`,
   "b.ts": preload("b"),
-  "hooks.ts": `import { afterAll } from "bun:test"; ${preload("hooks")} afterAll(() => {});`,
+  "hooks.ts": `import { afterAll } from "bun:test"; ${preload("hooks")} if (!process.env.PLASMID_TASK_WORKER) afterAll(() => {});`,
+  "failing.ts": 'if (process.env.PLASMID_TASK_WORKER) throw new Error("half done");',
   "sub/.env": "APP_SUB=1",
   "sub/bunfig.toml": 'preload = ["./missing.ts"]',
   "package.json": JSON.stringify({ imports: { "#mode": { custom: "./custom.ts", default: "./usual.ts" } } }),
@@ -105,13 +106,18 @@ test("a pool in a thread passes on the flags of the process", async () => {
   expect(result.others[0].env).toEqual({});
 }, 60_000);
 
-test("the flags of bun test reach workers, and a preload that fails there causes a warning", async () => {
+test("the flags of bun test reach workers", async () => {
   const flags = ["--timeout", "50000", "--define", "DEFINED:9", "--preload", "./hooks.ts"];
-  const { result, stderr } = await app.run(["test", ...flags, "./probe.test.ts", "--conditions=custom"]);
+  const { result } = await app.run(["test", ...flags, "./probe.test.ts", "--conditions=custom"]);
   expect(result.others).toMatchObject([{ defined: 9, mode: "custom", preloads: ["bunfig", "hooks"] }]);
   // bun test skips .env.local.
   expect(result.others[0].env).toEqual({ APP_KEY: "production", APP_MODE: "production", NODE_ENV: "test" });
-  expect(stderr).toContain("The preload ./hooks.ts failed in a worker");
+}, 60_000);
+
+test("no task runs in a worker whose preload has failed", async () => {
+  await expect(app.run(["--preload", "./failing.ts", "probe.ts"])).rejects.toThrow(
+    /preload .*failing.ts failed in a worker: Error: half done.*ERR_PLASMID_WORKER_DIED/s,
+  );
 }, 60_000);
 
 test("the workers of a server get its environment variables and Bun flags, but not its arguments", async () => {

@@ -8,7 +8,7 @@ import { MessageLink } from "../../../src/tasks/protocol/message-link.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore, sameStore } from "../../store/fresh.ts";
 import { pauseOutsideLock } from "../../support/pause.ts";
 import { EAGER_POLLING, ownTimeouts, workerTimeouts } from "../../support/timeouts.ts";
-import { until } from "../../support/until.ts";
+import { FOREVER_MS, until } from "../../support/until.ts";
 import * as tasks from "../defined.ts";
 
 cleanUpAfterEach();
@@ -50,6 +50,14 @@ describe.skipIf(Math.min(availableParallelism(), cpuQuota()) < 2)("while calls f
     expect(results).toEqual([2, Array(50).fill(1)]);
     await until(() => marks.mock.calls.at(-1)![0] === false);
     expect(await pool.run(tasks.add, 2, 2)).toBe(4);
+  });
+
+  test("the host stops polling for a worker that has exited", async () => {
+    using _endless = ownTimeouts({ pollMs: FOREVER_MS });
+    const pool = await openPool();
+    const marks = await addUntilPolled(pool);
+    await pool.close();
+    await until(() => marks.mock.calls.at(-1)![0] === false);
   });
 
   test("a worker polls for its next call", async () => {
@@ -120,7 +128,8 @@ test("with polling: false, neither the host nor its workers poll", async () => {
   const marks = [MessageLink, WakeLoop].map(type => spyOn(type.prototype, "setPolled"));
   for (let i = 0; i < 100; i++)
     expect([await pool.run(tasks.add, i, 0), await pool.get(tasks.add.submit(i, 0))]).toEqual([i, i]);
-  expect(marks.map(mark => mark.mock.calls.length)).toEqual([0, 0]);
+  // The polling for an earlier test's pool may end meanwhile, but none begins.
+  expect(marks.flatMap(mark => mark.mock.calls).filter(([isPolled]) => isPolled)).toEqual([]);
   expect(await pool.run(tasks.pollingModes)).toEqual([false, "0"]);
   await expect(openPool({ polling: "off" as never })).rejects.toThrow(InvalidArgumentError);
 });

@@ -63,7 +63,7 @@ const app = new AppFolder({
     const ref = starts.submit("task", isAwaited);
     if (!isAwaited) await pool.get(ref);
     while (!existsSync("task")) await Bun.sleep(5);
-    await pool.close();
+    await pool.close({ drain: false });
     ${report('"closed"')}`,
   "outer.ts": `${IMPORTS}
     import { runs } from "./tasks.ts";

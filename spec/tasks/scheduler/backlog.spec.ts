@@ -1,5 +1,5 @@
 import { expect, spyOn, test } from "bun:test";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type ObjectRef, Store } from "../../../src/index.ts";
 import { Pool, TaskCancelledError, WorkerDiedError } from "../../../src/tasks/index.ts";
@@ -9,6 +9,7 @@ import { temporaryFolder } from "../../support/program.ts";
 import { workerTimeouts } from "../../support/timeouts.ts";
 import {
   add,
+  blockUntil,
   busy,
   die,
   fail,
@@ -63,6 +64,20 @@ test("tasks taken back from a worker that is busy with a long task keep their or
   expect(order.filter((number, i) => number !== i)).toEqual([]);
 }, 60_000);
 
+test("pool.run returns the results of a burst although the next task blocks their worker", async () => {
+  using folder = temporaryFolder("burst");
+  await using pool = await open("burst");
+  const burst = (length: number) => Promise.all(Array.from({ length }, (_, i) => pool.run(add, i, 1)));
+  for (const count of [1, 5, 20, 100, COUNT]) {
+    await burst(500);
+    const file = join(folder.path, String(count));
+    const [before, blocked, after] = [burst(count), pool.run(blockUntil, file), burst(20)];
+    expect(await before).toEqual(Array.from({ length: count }, (_, i) => i + 1));
+    writeFileSync(file, "");
+    await Promise.all([blocked, after]);
+  }
+}, 60_000);
+
 test("each of thousands of waiting tasks can be cancelled, and the others still run", async () => {
   await using pool = await open("cancel");
   await pool.get(pidOf.submit());
@@ -101,7 +116,7 @@ test("a closing pool cancels all waiting tasks", async () => {
   using store = Store.open("close", { directory, mustExist: true });
   busy.submit(200);
   const texts = Array.from({ length: COUNT }, (_, i) => add.submit(i, 1)).map(ref => ref.export());
-  await pool.close();
+  await pool.close({ drain: false });
   const failures = await Promise.allSettled(texts.map(text => store.get(store.parse(text))));
   expect(failures.filter(({ status }) => status === "fulfilled")).toEqual([]);
   expect((failures.at(-1) as PromiseRejectedResult).reason).toBeInstanceOf(TaskCancelledError);

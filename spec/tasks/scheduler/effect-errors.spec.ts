@@ -47,7 +47,7 @@ test("closing a pool cancels all tasks, even if the cleanup of each one throws",
   await using pool = await open();
   using _warnings = silenceWarnings();
   const refs = [1, 2, 3].map(() => stubborn.submit());
-  using _ = spyOn(Inputs.prototype, "onLeftQueue").mockImplementation(planted);
+  using _ = spyOn(Inputs.prototype, "onEnd").mockImplementation(planted);
   await pool.close({ drain: true, timeout: 0 });
   for (const ref of refs) await expect(pool.store.get(ref)).rejects.toThrow();
 });

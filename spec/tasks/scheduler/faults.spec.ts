@@ -61,7 +61,7 @@ test("a pool can close while a task is in an infinite loop", async () => {
   await pool.get(tasks.add.submit(1, 2));
   const result = tasks.spin.submit();
   await Bun.sleep(300);
-  await pool.close();
+  await pool.close({ drain: false });
   expect(result).toBeDefined();
 }, 60_000);
 
@@ -146,7 +146,7 @@ test("a pool without workers can close while a task runs", async () => {
   const pool = await open("inline", { workers: 0, queue: 1 });
   await tasks.sleep.submitAsync(5);
   const last = pool.get(await tasks.sleep.submitAsync(50)).catch(error => error);
-  await pool.close();
+  await pool.close({ drain: false });
   expect([await last, pool.store.closed]).toEqual([expect.any(TaskCancelledError), true]);
   // The task finishes after the close, which must cause no unhandled error.
   await Bun.sleep(60);

@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { root } from "../../../scripts/paths.ts";
 import type { ObjectRef } from "../../../src/index.ts";
 import { Pool, type PoolClient } from "../../../src/tasks/index.ts";
-import { isResubmittable, receivedOptions, sentOptions } from "../../../src/tasks/protocol/messages.ts";
 import { TestCluster, type TestNode } from "../../cluster/cluster.ts";
 import { ServeProcess, TestFolder } from "../../server/serve.ts";
 import { cleanUpAfterEach, directory, freshName } from "../../store/fresh.ts";
@@ -89,9 +88,3 @@ test.skipIf(withoutDirectory)(
   },
   120_000,
 );
-
-test("a host of 0.3 sees no retries in a generator's options", () => {
-  const options = { idempotent: true, retries: 2, timeoutMs: 5 };
-  const sent = sentOptions(options, true);
-  expect([isResubmittable(sent), sent.retries, receivedOptions(sent)]).toEqual([false, 0, options]);
-});

@@ -74,12 +74,14 @@ test("a held task can be cancelled, and the pool goes on", async () => {
   await using pool = await open("cancelled", 2);
   const first = lastOf.submit(leaf.submit(1, LEAF_BYTES));
   const level = leaves(COUNT);
-  const last = merge.submit(level.pop()!);
+  // Its second argument keeps it from finishing, even if the worker of `first` is slow.
+  const last = merge.submit(level.pop()!, meeting.submit(0, 2));
   level.push(last);
   const root = reduce(level, 2, false);
   await pool.get(first);
   pool.cancel(last);
   await expect(pool.get(root)).rejects.toBeInstanceOf(TaskCancelledError);
+  await pool.run(meeting, 1, 2);
   expect(await pool.get(reduce(leaves(COUNT), 2, true))).toBe(sumBelow(COUNT));
 }, 60_000);
 
@@ -124,4 +126,5 @@ test("without overflow, a tree whose leaves are all kept fails with the error of
   const kept = leaves(COUNT);
   await expect(pool.get(reduce([...kept], 2, false))).rejects.toThrow("StoreFullError");
   expect(kept).toHaveLength(COUNT);
+  await pool.close({ drain: false });
 }, 180_000);

@@ -124,6 +124,8 @@ test.each([true, false])(
     await using pool = await open();
     const pid = await pool.get(tasks.leaveError.submit(isRejection, file, gate));
     expect([await pool.get(tasks.noted.submit(file, gate)), textOf(file)]).toEqual([pid, "x"]);
+    // The result may be read before the worker's request to retire, which precedes its report.
+    await until(() => pool.progress().running === 0);
     expect(await pool.get(pidOf.submit())).not.toBe(pid);
   },
 );
@@ -165,6 +167,7 @@ test("the pool warns once, naming the tasks, about a stall that it cannot see in
   while (warn.mock.calls.length === 0) await Bun.sleep(5);
   for (const end = now() + 35_000; now() < end; ) await Bun.sleep(5);
   expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringMatching(/"pollChild".*Unable to start: "add"/)]);
+  await pool.close({ drain: false });
 });
 
 test("a subtask with a timeout shares its parent's worker if no other can start", async () => {

@@ -1,9 +1,10 @@
 import { expect, test } from "bun:test";
-import { writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { InvalidArgumentError } from "../../../src/base/errors.ts";
 import { Pool, type PoolOptions, WorkerDiedError } from "../../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory } from "../../store/fresh.ts";
+import { holdClock } from "../../support/held-timers.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { until } from "../../support/until.ts";
 import * as tasks from "../defined.ts";
@@ -33,8 +34,12 @@ test("a task that needs two workers runs alone in a pool of two", async () => {
 
 test("tasks with `cpus: 0` need no worker", async () => {
   await using pool = await open("light", { workers: 1 });
-  const spans = await pool.store.get(Array.from({ length: 5 }, () => tasks.span.with({ cpus: 0 }).submit(100)));
-  expect(mostAtOnce(spans)).toBe(5);
+  using folder = temporaryFolder("light");
+  const gates = [1, 2, 3, 4, 5].map(i => join(folder.path, `${i}`));
+  const refs = gates.map(gate => tasks.gatedOnceStarted.with({ cpus: 0 }).submit(gate, gate));
+  await until(() => gates.every(gate => existsSync(`${gate}.started`)));
+  for (const gate of gates) writeFileSync(gate, "");
+  expect(await pool.store.get(refs)).toEqual(gates);
 });
 
 test("a task can wait for tasks that need no worker", async () => {
@@ -63,7 +68,7 @@ test("a resource is fully available again after tasks have used fractions of it"
   await using pool = await open("fractions", { workers: 1, resources: { gpu: 1 } });
   const sleep = (gpu: number, ms: number) => tasks.sleep.with({ cpus: 0, resources: { gpu } }).submit(ms);
   await pool.store.get([sleep(0.3, 1), sleep(0.1, 50)]);
-  expect(await pool.get(sleep(1, 1), { timeout: 4000 })).toBe(1);
+  expect(await pool.get(sleep(1, 1))).toBe(1);
 });
 
 test("a task acquires its resources only once its arguments are ready", async () => {
@@ -72,7 +77,7 @@ test("a task acquires its resources only once its arguments are ready", async ()
   const half = add(0.5).submit(add(1).submit(1, 1), 1);
   const [dropped, last] = [add(1).submit(half, 1), add(1).submit(half, 1)];
   pool.cancel(dropped);
-  expect(await pool.get(last, { timeout: 4000 })).toBe(4);
+  expect(await pool.get(last)).toBe(4);
   await expect(pool.get(dropped)).rejects.toThrow(/cancelled/);
   await expect(pool.get(add(1).submit(tasks.fail.submit("early"), 1))).rejects.toThrow(/early/);
 });
@@ -109,6 +114,8 @@ test("a task that blocks its thread until another task is done gets the result",
 
 test("a worker is replaced after its maximum number of tasks", async () => {
   await using pool = await open("replaced", { workers: 1, maxTasksPerWorker: 3 });
+  // Otherwise the host takes tasks back from a retiring worker that is silent for 10 ms.
+  using _clock = holdClock();
   const pids = await pool.store.get(Array.from({ length: 9 }, () => tasks.pidOf.submit()));
   expect(new Set(pids).size).toBe(3);
 });

@@ -132,7 +132,7 @@ export abstract class Pool<C extends Call = Call> {
 
   /** Messages are sometimes slower than the scheduler's polling. */
   latency(): number {
-    return this.scenario.config.isInline ? 0 : this.random(20) === 0 ? 15 : 0.1;
+    return this.scenario.config.isInline ? 0 : this.random(20) === 0 && !this.scenario.isGraph ? 15 : 0.1;
   }
 
   emit(event: Event): void {
@@ -175,6 +175,9 @@ export abstract class Pool<C extends Call = Call> {
   #dispatch(): void {
     const { state } = this;
     const { bytes, config } = state;
+    for (const worker of state.workers.values())
+      if (worker.blocked > 0 && this.workers.get(worker)?.noticeResumed())
+        this.#handle({ type: "blocked", worker, count: worker.blocked - 1 });
     const [slots, used] = [state.usedSlots, bytes.used];
     const reading = bytes.used > 0 ? [...bytes.holders].filter(job => this.#isReading(job)) : [];
     this.#isDispatchDue = false;

@@ -1,16 +1,14 @@
 /** A worker on virtual time. It follows the rules of src/tasks/worker/runner.ts, and its messages take time. */
 
 import { DEFAULT_TIMEOUTS } from "../../../src/base/timeouts.ts";
+import { MAX_UNSTORED } from "../../../src/tasks/protocol/pacing.ts";
 import type { Event, Inspection, Outcome } from "../../../src/tasks/state-machine/events.ts";
 import type { Job } from "../../../src/tasks/state-machine/job.ts";
 import type { Worker } from "../../../src/tasks/state-machine/worker.ts";
 import { RESULT_SPACE_TIMEOUT_MS, SPACE_WAIT_REPORT_DELAY_MS } from "../../../src/tasks/timeouts.ts";
 import type { Timer } from "./clock.ts";
-import type { Call, Future, Pool } from "./pool.ts";
-import { combine, expectedOf } from "./scenario.ts";
-
-/** As in runner.ts. */
-const MAX_UNSTORED = 8;
+import { type Call, check, type Future, type Pool } from "./pool.ts";
+import { combine, expectedOf, type Step } from "./scenario.ts";
 
 /** A job in a worker. `stage` is in memory that the host shares. */
 export interface Attempt {
@@ -18,12 +16,14 @@ export interface Attempt {
   readonly isAlone: boolean;
   readonly isApart: boolean;
   readonly mayRetry: boolean;
-  stage: "queued" | "taken" | "held" | "started" | "revoked";
+  stage: "queued" | "taken" | "started" | "revoked";
   isAborted: boolean;
   /** Ends a wait that respects the signal. */
   wake?: () => void;
   /** When the function started. */
   startedAt?: number;
+  /** What the function is doing. */
+  step?: Step;
   /** The function has returned, and its result waits for space. */
   hasReturned?: boolean;
 }
@@ -44,7 +44,12 @@ export class SimulatedWorker {
   #finished: { job: Job; attempt: Attempt; outcome: Outcome }[] = [];
   #finishedMs = 0;
   #wasVacant = false;
-  #waits = 0;
+  /** The attempts that wait, and those of them that have been waiting while the thread was free. */
+  readonly #waiting = new Set<Attempt>();
+  readonly #idle = new Set<Attempt>();
+  /** In memory that the host shares. */
+  #resumed: "no" | "yes" | "seen" = "no";
+  #isResumeKnown = false;
   #blocked = 0;
   /** The number of results that wait for space, and of those that the host has been told about. */
   #unstored = 0;
@@ -98,7 +103,7 @@ export class SimulatedWorker {
   recall(jobs: readonly Job[], isForced: boolean): Job[] {
     return jobs.filter(job => {
       const attempt = this.#sent.get(job);
-      if (attempt === undefined || !["queued", "held", isForced && "taken"].includes(attempt.stage)) return false;
+      if (attempt === undefined || !["queued", isForced && "taken"].includes(attempt.stage)) return false;
       attempt.stage = "revoked";
       return this.#sent.delete(job);
     });
@@ -113,11 +118,18 @@ export class SimulatedWorker {
   abort(job: Job): void {
     const attempt = this.#sent.get(job);
     if (attempt === undefined) return;
-    if (attempt.stage === "taken" || attempt.stage === "held") attempt.stage = "revoked";
+    if (attempt.stage === "taken") attempt.stage = "revoked";
     this.#receive(() => {
       attempt.isAborted = true;
       attempt.wake?.();
     });
+  }
+
+  noticeResumed(): boolean {
+    if (this.#isResumeKnown || this.#resumed === "no") return false;
+    this.#resumed = "seen";
+    this.#isResumeKnown = true;
+    return true;
   }
 
   probe(): void {
@@ -192,8 +204,7 @@ export class SimulatedWorker {
   }
 
   get #isVacant(): boolean {
-    const begun = [...this.running].filter(({ call, stage }) => call.job.cpus > 0 && stage === "started");
-    return begun.length <= this.#unstored;
+    return this.#heavy <= this.#unstored;
   }
 
   #next(): void {
@@ -249,38 +260,54 @@ export class SimulatedWorker {
     });
   }
 
-  countBlocked(): void {
+  countBlocked(evenIfUnchanged = false): void {
+    const isHeavy = ({ call }: Attempt) => call.job.cpus > 0;
     // Inline, tasks count as blocked only if all of them are.
     const unfinished = [...this.running].filter(({ call }) => call.result === undefined);
-    const { isInline } = this.#pool.scenario.config;
-    const canGoOn = isInline && this.#waits < unfinished.length;
-    const heavy = isInline ? unfinished.filter(({ call }) => call.job.cpus > 0).length : this.#heavy;
-    const count = canGoOn ? 0 : Math.min(heavy, this.#waits - Math.max(0, this.#unstored - MAX_UNSTORED));
+    const inline = unfinished.every(one => this.#waiting.has(one)) ? unfinished.filter(isHeavy).length : 0;
+    const idle = [...this.#idle].filter(isHeavy).length - Math.max(0, this.#unstored - MAX_UNSTORED);
+    const count = this.#pool.scenario.config.isInline ? inline : Math.max(0, idle);
     const isVacant = count > 0 && this.#isVacant;
-    if (count === this.#blocked && isVacant === this.#wasVacant) return;
+    if (count === this.#blocked && isVacant === this.#wasVacant && !evenIfUnchanged) return;
     this.#wasVacant = isVacant;
     this.#blocked = count;
     this.#pool.hasBlocked = true;
     this.#flush();
-    this.#send({ type: "blocked", worker: this.#worker, count, isVacant });
+    this.#send(() => {
+      this.#isResumeKnown = false;
+      this.#pool.emit({ type: "blocked", worker: this.#worker, count, isVacant });
+    });
   }
 
-  *#wait(calls: readonly Future[], isVisible = true, abortable?: Attempt): Body<void> {
+  #onThreadFree(mustReport = false): void {
+    for (const attempt of this.#waiting) this.#idle.add(attempt);
+    this.countBlocked(mustReport);
+    this.#next();
+  }
+
+  #onResume(attempt: Attempt): void {
+    this.#waiting.delete(attempt);
+    const wasIdle = this.#idle.delete(attempt) && attempt.call.job.cpus > 0;
+    if (this.#pool.scenario.config.isInline) this.#after(1, () => this.#onThreadFree());
+    if (!wasIdle || this.#resumed !== "no" || this.#pool.scenario.config.isInline) return;
+    this.#resumed = "yes";
+    this.#after(0, () => {
+      const isSeen = this.#resumed === "seen";
+      this.#resumed = "no";
+      this.#onThreadFree(isSeen);
+    });
+  }
+
+  *#wait(attempt: Attempt, calls: readonly Future[], isVisible = true, abortable?: Attempt): Body<void> {
     if (calls.every(({ result }) => result !== undefined)) return;
-    const count = (change: number) => {
-      this.#waits += isVisible ? change : 0;
-      this.#after(1, () => {
-        this.countBlocked();
-        this.#next();
-      });
-    };
-    count(1);
+    if (isVisible) this.#waiting.add(attempt);
+    this.#after(1, () => this.#onThreadFree());
     yield resume => {
       let isResumed = false;
       const wake = () => {
         if (isResumed) return;
         isResumed = true;
-        count(-1);
+        this.#onResume(attempt);
         resume();
       };
       if (abortable !== undefined) abortable.wake = wake;
@@ -347,7 +374,7 @@ export class SimulatedWorker {
     for (; change !== undefined && !isLate; change = pool.reserve(call)) {
       wake.result = undefined;
       pool.whenStored([change], notify);
-      yield* this.#wait([wake]);
+      yield* this.#wait(attempt, [wake]);
     }
     this.#unstored--;
     isOver = true;
@@ -373,29 +400,25 @@ export class SimulatedWorker {
       call.poisoned = (call.poisoned ?? 0) + 1;
       yield* this.#crash();
     }
-    if (!attempt.isAborted) yield* this.#wait(call.needs, true, attempt);
-    while (attempt.isApart && attempt.stage !== "revoked" && !this.#isVacant) {
-      attempt.stage = "held";
-      yield resume => this.#after(1, resume);
-    }
+    const isReady = call.needs.every(({ result }) => result !== undefined);
+    check(isReady, () => `wrong worker: ${call.job.call.task} was sent before its arguments were ready`);
     if (attempt.isAborted || attempt.stage === "revoked" || call.result !== undefined) return "cancelled";
     attempt.stage = "started";
     if (call.needs.some(({ result }) => result === "failure")) return pool.store(call, "failure");
     attempt.startedAt = pool.now;
     this.#rss += leaks;
-    // The real worker polls while any of its tasks is blocked.
-    if (this.#blocked > 0) this.#after(1, () => this.countBlocked());
     pool.onStart(call, this.#worker);
     let value = call.needs.map(({ result }) => result as number).reduce(combine, id);
     for (const step of steps) {
+      attempt.step = step;
       if (step.type === "cache") {
-        yield* this.#wait([pool.topLevel[step.maker]!], !pool.plant.hidesCacheWaits, abortable);
+        yield* this.#wait(attempt, [pool.topLevel[step.maker]!], !pool.plant.hidesCacheWaits, abortable);
       } else if (step.type === "call") {
-        yield* this.#wait([pool.callActor(call, step)], true, abortable);
+        yield* this.#wait(attempt, [pool.callActor(call, step)], true, abortable);
       } else if (step.type === "children") {
         const children = step.programs.map(program => pool.createCall(program));
         this.#send(() => pool.submit(children, 0, call.job));
-        yield* step.isSync ? this.#waitSync(children) : this.#wait(children, true, abortable);
+        yield* step.isSync ? this.#waitSync(children) : this.#wait(attempt, children, true, abortable);
         if (obeys && attempt.isAborted) return "cancelled";
         for (const { result, program } of children) {
           if (result === "failure" && !step.catches) return pool.store(call, "failure");

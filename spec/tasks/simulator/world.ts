@@ -21,6 +21,7 @@ import type { Property } from "./properties/property.ts";
 import { Roster } from "./properties/roster.ts";
 import { Scaling } from "./properties/scaling.ts";
 import { Sharing } from "./properties/sharing.ts";
+import { Slots } from "./properties/slots.ts";
 import { Utilization } from "./properties/utilization.ts";
 import { scenarioOf } from "./random-scenario.ts";
 import { BYTE_LIMIT, bytesOf, expectedOf, type Incident, type Program, type Scenario } from "./scenario.ts";
@@ -63,7 +64,8 @@ export class World extends Pool<TrackedCall> {
   readonly seen = new Set<string>();
   /** All effects so far, with their times. */
   readonly log: { readonly at: number; readonly effect: Effect }[] = [];
-  readonly #properties: Property[] = PROPERTIES.map(Type => new Type(this));
+  readonly #slots = new Slots(this);
+  readonly #properties: Property[] = [this.#slots, ...PROPERTIES.map(Type => new Type(this))];
   readonly #space: Space;
   readonly #imports = new Map<string, number>();
   readonly #resolving: Job[] = [];
@@ -177,12 +179,10 @@ export class World extends Pool<TrackedCall> {
   }
 
   submit(calls: readonly TrackedCall[], owner: number, parent?: Job): void {
-    const { isInline, isNode } = this.scenario.config;
+    const { isInline } = this.scenario.config;
     for (const call of calls) {
       const { id, name = `task${id}`, module, file, options, needs, inputs, isAway = false, isGuest } = call.program;
-      const isHeld =
-        isInline || isNode || (options.resources ?? options.timeoutMs ?? options.hasSignal ?? options.priority);
-      const listed = inputs.length > 0 || (needs.length > 0 && isHeld) ? [] : undefined;
+      const listed = inputs.length + needs.length > 0 ? [] : undefined;
       let given = {
         task: name,
         module,
@@ -309,6 +309,7 @@ export class World extends Pool<TrackedCall> {
   #drain(limitMs: number): void {
     let checked = -1;
     do {
+      this.#slots.observe();
       if (!this.dispatch()) continue;
       // Most ticks change nothing.
       if (checked === this.#changes && this.now < this.#checkAt) continue;

@@ -96,8 +96,10 @@ test("a faulty propagator fails the call", async () => {
   await expect(pool.run(tasks.add, 1, 2)).rejects.toThrow(/broken/);
 });
 
-test("a worker without the propagator runs the task without the context", async () => {
+test("a worker without the propagator refuses to run the task without the context", async () => {
   await using pool = await open(1);
   using _unknown = propagateContext("unknown", { capture: () => 1, restore: (_, run) => run() });
-  expect(await pool.run(tasks.add, 1, 2)).toBe(3);
+  await expect(pool.run(tasks.add, 1, 2)).rejects.toThrow(
+    /has the context "unknown", but process \d+ has no propagator/,
+  );
 });

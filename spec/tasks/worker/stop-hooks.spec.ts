@@ -103,8 +103,32 @@ test("hooks run when the application exits without closing its pool, even after 
     await Bun.sleep(10);
     process.exit(0);`;
   const { lines, ended } = await runScene("onWorkerStop(() => seen.missing()); onWorkerStop(flush);", main);
-  expect([lines.sort(), ended.code, ended.left]).toEqual([["actor", "task"], 0, []]);
+  expect([lines.sort(), ended.code, ended.left]).toEqual([["actor,disposed", "task"], 0, []]);
   expect(ended.stderr).toMatch(/A hook of onWorkerStop failed:.*missing/s);
+});
+
+test("a hook runs when the application exits before it has read any message of its worker", async () => {
+  const hooks = `const hook = task(import.meta, "hook", () => void onWorkerStop(() => flush()));`;
+  const main = `const pool = await open();
+    await pool.run(note, "a");
+    pool.store.getSync(hook.submit());
+    process.exit(0);`;
+  expect(await runScene(hooks, main)).toMatchObject({ lines: ["a"], ended: { code: 0, left: [] } });
+});
+
+test("a dispose method that is running finishes when the application exits", async () => {
+  const hooks = `const Slow = actor(import.meta, "Slow", class {
+      async [Symbol.asyncDispose]() {
+        Pool.current.store.put(true, { name: "disposing" });
+        await Bun.sleep(300);
+        console.log("disposed");
+      }
+    });`;
+  const main = `const pool = await open();
+    void (await Slow.create())[Symbol.asyncDispose]();
+    await pool.store.get("disposing");
+    process.exit(0);`;
+  expect(await runScene(hooks, main)).toMatchObject({ lines: ["disposed"], ended: { code: 0, left: [] } });
 });
 
 test("in the application's process, hooks run whenever a pool without workers closes, and for a limited time", async () => {

@@ -1,4 +1,4 @@
-import { checkOptionsStrict } from "../../base/arguments.ts";
+import { checkOptions } from "../../base/arguments.ts";
 import { whenAborted } from "../../base/async/race.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import type { Duration } from "../../base/units/duration.ts";
@@ -19,26 +19,25 @@ export interface ActorCallOptions {
    * no limit.
    */
   timeout?: Duration;
-  /** @deprecated Use `timeout`. */
-  timeoutMs?: Duration;
   /** Cancels the calls when it is aborted. No default. */
   signal?: AbortSignal;
 }
 
 /** Validated `ActorCallOptions`. */
-export interface CallLimits extends ActorCallOptions {
+export interface CallLimits {
   timeoutMs?: number;
+  signal?: AbortSignal;
 }
 
-const CALL_OPTION_NAMES = new OptionNames<ActorCallOptions>("with", { timeout: "or Ms", signal: 1 });
+const CALL_OPTION_NAMES = new OptionNames<ActorCallOptions>("with", { timeout: 1, signal: 1 });
 
 /** Returns the validated options. @throws InvalidArgumentError */
 export function checkCallOptions(options: ActorCallOptions | undefined): CallLimits {
-  checkOptionsStrict(options, "{ timeout: 5000 }", CALL_OPTION_NAMES);
-  const { timeout, timeoutMs = timeout, signal } = options ?? {};
+  checkOptions(options, "{ timeout: 5000 }", CALL_OPTION_NAMES);
+  const { timeout, signal } = options ?? {};
   checkSignal(signal);
   return {
-    ...(timeoutMs !== undefined && { timeoutMs: normalizeTimeout(options) ?? Infinity }),
+    ...(timeout !== undefined && { timeoutMs: normalizeTimeout(options) ?? Infinity }),
     ...(signal !== undefined && { signal }),
   };
 }
@@ -71,7 +70,7 @@ export function callWithin(
   };
   const unsubscribe = signal && whenAborted(signal, cancel);
   store
-    .wait([result], { timeoutMs })
+    .wait([result], { timeout: timeoutMs })
     .then(({ pending }) => pending.length > 0 && cancel(timeoutMs))
     // An error here, such as a closed store, also reaches whoever reads the result.
     .catch(ignore)

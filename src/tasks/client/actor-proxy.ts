@@ -11,23 +11,25 @@ import { mayHaveMethod } from "./actor-members.ts";
 import type { PoolClient } from "./client.ts";
 import { currentContext } from "./context.ts";
 import { findPool } from "./current.ts";
-import type { Submitted } from "./task.ts";
+import type { NoGenerator, Submitted } from "./task.ts";
 
 type Method = (...args: never[]) => unknown;
 
 type Methods<T> = { [K in keyof T]: T[K] extends Method ? K : never }[keyof T] & string;
 
+type GeneratorAdvice = "an actor's method cannot be a generator: return an array, or use a generator task";
+
 /** An actor's methods, in the form that returns refs to future results. */
 export type ActorCalls<T> = {
   readonly [K in Methods<T>]: T[K] extends (...args: infer A) => infer R
-    ? (...args: Submitted<A>) => ObjectRef<Awaited<R>>
+    ? (this: NoGenerator<R, GeneratorAdvice>, ...args: Submitted<A>) => ObjectRef<Awaited<R>>
     : never;
 };
 
 /** An actor's methods, which return promises. The same methods under `call` return refs. */
 export type BoundActor<T> = {
   readonly [K in Methods<T>]: T[K] extends (...args: infer A) => infer R
-    ? (...args: Submitted<A>) => Promise<Awaited<R>>
+    ? (this: NoGenerator<R, GeneratorAdvice>, ...args: Submitted<A>) => Promise<Awaited<R>>
     : never;
 } & { readonly call: ActorCalls<T> };
 
@@ -117,7 +119,7 @@ export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimit
   const refMethod =
     (method: string) =>
     (...args: readonly unknown[]) => {
-      const send = () => pool.callActor(actor, method, args, true) as ObjectRef;
+      const send = () => pool.callActor(actor, method, args, "call") as ObjectRef;
       return limits === undefined ? send() : callWithin(pool, method, limits, send);
     };
   const promiseMethod =
@@ -125,7 +127,7 @@ export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimit
     (...args: readonly unknown[]) => {
       const read =
         limits === undefined
-          ? (pool.callActor(actor, method, args, false) as Promise<unknown>)
+          ? (pool.callActor(actor, method, args, "run") as Promise<unknown>)
           : pool.get(refMethod(method)(...args));
       const value: Promise<unknown> & { [Symbol.asyncIterator]?: unknown } = actor.isPlaced
         ? untilCancelled(read.catch(rethrowLoss.bind(undefined, method)), actor.token && creator) // A closure would retain the actor.

@@ -1,8 +1,9 @@
 import { basename } from "node:path";
-import { checkOptions, checkOptionsStrict, showValue, warnOnce } from "../../base/arguments.ts";
+import { checkOptions, checkString, showValue } from "../../base/arguments.ts";
 import { backoffDelay } from "../../base/async/backoff.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
+import { warnOnce } from "../../base/warnings.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { hotReloads, keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
@@ -16,7 +17,7 @@ import {
   withoutFingerprints,
 } from "../protocol/definitions.ts";
 import { ActorNameTakenError, ActorNotFoundError } from "../protocol/errors.ts";
-import type { ActorDetails, ActorId, ActorInfo, ActorRules } from "../protocol/messages.ts";
+import type { ActorDetails, ActorId, ActorInfo, FoundActor } from "../protocol/messages.ts";
 import type { ActorPlacement } from "../protocol/task-call.ts";
 import { ACTOR_LOOKUP_BACKOFF_MS, ACTOR_NAME_TIMEOUT_MS } from "../timeouts.ts";
 import { type ActorProxy, createProxy } from "./actor-proxy.ts";
@@ -61,20 +62,12 @@ export interface ActorOptions<A extends unknown[] = unknown[]> extends ActorPool
   near?: ObjectRef;
 }
 
-export interface NewActor {
-  readonly module: string;
-  readonly type: string;
-  readonly args: readonly unknown[];
-  readonly rules: ActorRules;
-  readonly placement: ActorPlacement | undefined;
-}
-
 const ACTOR_OPTIONS = {
   args: 1,
   name: 1,
   restarts: 1,
   concurrency: 1,
-  detached: 1,
+  detached: "boolean",
   cpus: 1,
   resources: 1,
   near: 1,
@@ -95,27 +88,10 @@ type NamedOptions<A extends unknown[]> = ActorOptions<Submitted<A>> & { name: st
     ? unknown
     : { args: Submitted<A> });
 
-/** The reply to a lookup. Hosts of earlier releases send no details. */
-export interface FoundActor extends ActorId {
-  readonly details?: ActorDetails;
-}
-
-/** The pool operations that actors need. */
-export interface ActorPool extends PoolClient {
-  createActor(actor: NewActor): Promise<ActorId>;
-  findActor(name: string): Promise<FoundActor | undefined>;
-  listActors(): Promise<ActorInfo[]>;
-}
-
-function poolOf(options: ActorPoolOptions | undefined): ActorPool {
-  const pool = (options?.pool ?? currentPool()) as ActorPool;
+function poolOf(options: ActorPoolOptions | undefined): PoolClient {
+  const pool = (options?.pool ?? currentPool()) as PoolClient;
   if (typeof pool.createActor === "function") return pool;
   throw new InvalidArgumentError(`pool is ${showValue(pool)}`, {}, "pass the result of await Pool.open(name)");
-}
-
-function checkName(name: unknown): void {
-  if (typeof name !== "string")
-    throw new InvalidArgumentError(`the actor's name is ${showValue(name)}`, {}, "pass a string");
 }
 
 function checkArgs({ args }: ActorOptions): void {
@@ -174,12 +150,11 @@ export class Actor<C extends ActorType> {
   /**
    * Lists the live actors of a pool or server. In a cluster, lists those of the local node.
    *
-   * @throws (rejects) VersionError if the server is of a release that cannot list them.
    * @example `for (const { name, isOutdated } of await Actor.list()) console.log(name, isOutdated);`
    */
   static async list(options?: ActorPoolOptions): Promise<ActorInfo[]> {
-    checkOptionsStrict(options, "{ pool }", LIST_OPTION_NAMES);
-    return await poolOf(options).listActors();
+    checkOptions(options, "{ pool }", LIST_OPTION_NAMES);
+    return await poolOf(options).ask("listActors", undefined);
   }
 
   /**
@@ -191,7 +166,7 @@ export class Actor<C extends ActorType> {
    */
   async create(...[options]: CreateParameters<ConstructorParameters<C>>): Promise<ActorProxy<InstanceType<C>>> {
     options ??= {};
-    checkOptionsStrict(options, "{ args: [first, second] }", CREATE_OPTION_NAMES);
+    checkOptions(options, "{ args: [first, second] }", CREATE_OPTION_NAMES);
     checkArgs(options);
     return await this.#create(poolOf(options), options);
   }
@@ -205,14 +180,14 @@ export class Actor<C extends ActorType> {
    * @example `const counter = await Counter.getOrCreate({ name: "requests", detached: true });`
    */
   async getOrCreate(options: NamedOptions<ConstructorParameters<C>>): Promise<ActorProxy<InstanceType<C>>> {
-    checkOptionsStrict(options, '{ name: "counter" }', GET_OR_CREATE_OPTION_NAMES);
-    checkName(options?.name);
+    checkOptions(options, '{ name: "counter" }', GET_OR_CREATE_OPTION_NAMES);
+    checkString(options?.name, "the actor's name");
     checkArgs(options);
     const pool = poolOf(options);
     const { name } = options;
     let deadline: number | undefined;
     for (let attempt = 0; ; attempt++) {
-      const found = await pool.findActor(name);
+      const found = await pool.ask("findActor", name);
       if (found === undefined) {
         try {
           return await this.#create(pool, options);
@@ -221,11 +196,11 @@ export class Actor<C extends ActorType> {
           deadline ??= now() + ACTOR_NAME_TIMEOUT_MS;
           if (!(error instanceof ActorNameTakenError) || now() > deadline) throw error;
         }
-      } else if (found.details?.isStarting && !actorProcess.isImporting) {
+      } else if (found.details.isStarting && !actorProcess.isImporting) {
         // Wait for the constructor, which may fail. An import must not wait: the constructor may be waiting for it.
         deadline = undefined;
       } else {
-        const { type = this.name } = found.details ?? {};
+        const { type } = found.details;
         if (type === this.name) return this.#attach(pool, name, found);
         const what = `the name ${JSON.stringify(name)} belongs to an actor of class "${type}", not "${this.name}"`;
         throw new ActorNameTakenError(what, { store: pool.store.name }, "use another name");
@@ -241,18 +216,18 @@ export class Actor<C extends ActorType> {
    * @throws (rejects) ActorNotFoundError; in a cluster, DirectoryUnavailableError, NodeUnavailableError.
    * @example `const again = await Counter.lookup("counter");`
    */
-  async lookup(name: string, options?: ActorPoolOptions): Promise<ActorProxy<InstanceType<C>>> {
-    checkName(name);
-    // Not strict, because `names.map(Counter.lookup, Counter)` passes an index.
-    checkOptions(options, "{ pool }", LOOKUP_OPTION_NAMES);
+  lookup(name: string, options?: ActorPoolOptions): Promise<ActorProxy<InstanceType<C>>>;
+  async lookup(name: string, options?: ActorPoolOptions, list?: unknown): Promise<ActorProxy<InstanceType<C>>> {
+    checkString(name, "the actor's name");
+    checkOptions(options, "{ pool }", LOOKUP_OPTION_NAMES, list !== undefined);
     const pool = poolOf(options);
-    const found = await pool.findActor(name);
+    const found = await pool.ask("findActor", name);
     if (found !== undefined) return this.#attach(pool, name, found);
     const advice = "create it first, or use getOrCreate. Each Pool.open has its own names";
     throw new ActorNotFoundError(`no actor is named ${JSON.stringify(name)}`, { store: pool.store.name }, advice);
   }
 
-  async #create(pool: ActorPool, options: ActorOptions): Promise<ActorProxy<InstanceType<C>>> {
+  async #create(pool: PoolClient, options: ActorOptions): Promise<ActorProxy<InstanceType<C>>> {
     const { pool: _, args = [], cpus, resources, near, ...rules } = options;
     // JSON has no Infinity.
     if (rules.restarts === Infinity) rules.restarts = Number.MAX_SAFE_INTEGER;
@@ -263,26 +238,25 @@ export class Actor<C extends ActorType> {
     return this.#proxyOf(pool, created);
   }
 
-  #attach(pool: ActorPool, name: string, { details, ...actor }: FoundActor): ActorProxy<InstanceType<C>> {
-    if (details !== undefined && this.#isOutdated(details, actor.number)) {
+  #attach(pool: PoolClient, name: string, { details, ...actor }: FoundActor): ActorProxy<InstanceType<C>> {
+    if (this.#isOutdated(details, actor.number)) {
       const what = `The actor ${JSON.stringify(name)} was started from another version of ${this.module}`;
       const advice = "If its code is outdated, dispose of the actor and create it again";
-      warnOnce(`actor ${actor.number}`, () => `${what}. ${advice}.`);
+      warnOnce("PLASMID_OUTDATED_ACTOR", String(actor.number), () => `${what}. ${advice}.`);
     }
     return this.#proxyOf(pool, actor);
   }
 
   // The host only sees edits of the actor's own files, but a new release may be in another directory or on another node.
   #isOutdated(details: ActorDetails, number: number): boolean {
-    const { isOutdated, module, version, fullVersion = startedVersions.get(number) } = details;
-    if (isOutdated || !(version ?? fullVersion) || basename(module) !== basename(this.module)) return isOutdated;
-    const { relativeHashOf, versionOf } = versions();
-    const own = versionOf(this.module);
-    return own !== "" && (fullVersion === undefined ? relativeHashOf(own) !== version : own !== fullVersion);
+    const { isOutdated, module, version = startedVersions.get(number) } = details;
+    if (isOutdated || !version || basename(module) !== basename(this.module)) return isOutdated;
+    const own = versions().versionOf(this.module);
+    return own !== "" && own !== version;
   }
 
-  #proxyOf(pool: ActorPool, actor: ActorId): ActorProxy<InstanceType<C>> {
-    // The host knows about `with` only once the actor is constructed, and not at all if it is of an earlier release.
+  #proxyOf(pool: PoolClient, actor: ActorId): ActorProxy<InstanceType<C>> {
+    // The host knows about `with` only once the actor is constructed.
     const id = this.type.prototype?.with === undefined ? actor : { ...actor, hasWith: true };
     // An actor that runs outdated code gets the methods of this version when it restarts.
     const { members } = actor;

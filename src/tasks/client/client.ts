@@ -1,35 +1,47 @@
 import { checkOptions, wrongType } from "../../base/arguments.ts";
-import { race } from "../../base/async/race.ts";
+import { whenAborted } from "../../base/async/race.ts";
 import { OptionNames } from "../../base/option-names.ts";
+import { timeouts } from "../../base/timeouts.ts";
 import { RETAIN_REFERENCE } from "../../codec/wire/constants.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
-import { isRef, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
+import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { now, sleep } from "../../runtime/time/clock.ts";
 import { attachmentOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ValueOf } from "../../store/target.ts";
 import { beginWait } from "../../store/wait/thread-waits.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
-import { discard, isPending, type ListSource } from "../protocol/arguments.ts";
-import { TaskQueueFullError } from "../protocol/errors.ts";
-import { type ActorAddress, type ActorId, type JobOptions, wordsOf } from "../protocol/messages.ts";
-import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
-import { ACTOR_STOP_GRACE_MS } from "../timeouts.ts";
-import { CallSender, type TaskRequest } from "./call-sender.ts";
-import { checkMap, type MapOptions, type MapPool, runMap } from "./map.ts";
-import { captureContext, withContext } from "./propagation.ts";
+import { discard, isPending, type ListSource, pendingRefs } from "../protocol/arguments.ts";
+import { TaskQueueFullError, UnfinishedCallsError } from "../protocol/errors.ts";
+import {
+  type ActorAddress,
+  type ActorId,
+  type Answers,
+  type JobOptions,
+  type Question,
+  type Subject,
+  wordsOf,
+} from "../protocol/messages.ts";
+import type { MethodCall, NewActor, TaskCall } from "../protocol/task-call.ts";
+import { CallSender, keyOf } from "./call-sender.ts";
+import { currentCaller, currentContext, currentJob } from "./context.ts";
+import type { CallRequest } from "./deferred-calls.ts";
+import { type AllMapOptions, checkMap, type MapOptions, runMap } from "./map.ts";
+import type { Items, MapPool } from "./map-chunks.ts";
+import { OpenStreams } from "./open-streams.ts";
+import { type ArgumentList, captureContext, withContext } from "./propagation.ts";
 import { SentFunctions } from "./sent-functions.ts";
-import { sharedMemoryMark, warnOfSharedMemory } from "./shared-memory.ts";
 import { Shutdown } from "./shutdown.ts";
 import { Signals } from "./signals.ts";
-import { cancelWhenDropped, RefStream, resumeStream, type StreamCell, withoutValues } from "./stream.ts";
-import { jobOptionsOf } from "./submit-options.ts";
+import { RefStream, resumeStream, type StreamCell, withoutValues } from "./stream.ts";
+import { checkRef, jobOptionsOf } from "./submit-options.ts";
 import {
   type BoundTask,
+  type CallOptions,
+  type IfSome,
   isGenerator,
-  type OrRef,
+  type NoGenerator,
   type RefsOfCall,
-  type SubmitOptions,
   type Submitted,
   type Task,
   type TaskPool,
@@ -45,31 +57,25 @@ interface CompletionState<T> {
 /** `asCompleted` rescans all pending refs for each result. With more refs than this, it pauses between scans. */
 const THROTTLE_ABOVE_REFS = 1000;
 
-const AS_COMPLETED_OPTION_NAMES = new OptionNames<WaitOptions>("asCompleted", { timeout: "or Ms", signal: 1 });
+const AS_COMPLETED_OPTION_NAMES = new OptionNames<WaitOptions>("asCompleted", { timeout: 1, signal: 1 });
 const REFS_PER_MS = 500;
 
 /** What the host needs to know about a call's arguments. */
-interface Inputs extends Pick<TaskCall, "consumes" | "directRefs" | "pendingSlot"> {
+interface Inputs extends Pick<TaskCall, "consumes"> {
   /** The arguments that are refs. */
-  readonly refs: readonly ObjectRef[] | undefined;
+  readonly refs: readonly ObjectRef[];
   readonly isDependent: boolean;
 }
 
-const NO_INPUTS: Inputs = {
-  consumes: undefined,
-  directRefs: undefined,
-  pendingSlot: undefined,
-  refs: undefined,
-  isDependent: false,
-};
+const NO_INPUTS: Inputs = { consumes: undefined, refs: [], isDependent: false };
 
 /** A task call that the host does not have yet. It must not retain the arguments, whose views would fill the store. */
 interface Submission {
   readonly task: Task;
   readonly inputs: Inputs;
-  readonly options: SubmitOptions;
+  readonly options: CallOptions;
   /** With "map", runs the task once per argument and returns one array of results. */
-  readonly kind: TaskRequest<RefsOfCall>["kind"];
+  readonly kind: CallRequest["kind"];
   /** Set if something other than `options.signal` may stop the call by force. */
   readonly hasSignal?: true;
   /** If set, the results are `BareRef`s, and are added to this list for the caller to release. */
@@ -95,35 +101,36 @@ export abstract class PoolClient implements TaskPool {
   protected otherWorkers = 0;
   /** @internal Whether the host is in this process. `add` then takes over a `BareRef` to the arguments, and calls `onEnd`. */
   protected readonly isHost: boolean = false;
-  /** @internal Whether an application hosts the pool. Its workers then run the same installation, on this machine. */
-  protected isLocal = false;
   /**
    * @internal The `queue` option. Unlimited in a closed pool, so that calls fail instead of waiting. Also unlimited
    * inside a task, which counts toward the limit itself and so could deadlock.
    */
   protected queueLimit = Infinity;
   /** @internal */
-  protected readonly shutdown = new Shutdown();
+  readonly streams = new OpenStreams();
+  /** @internal */
+  protected readonly shutdown = new Shutdown({
+    streams: this.streams,
+    deferredCount: () => this.sender.deferred.all.size,
+    abort: results => this.#signals.cancel(results.map(wordsOf)),
+  });
 
   readonly #functions = new SentFunctions();
   /** @internal */
   protected readonly sender = new CallSender({
     store: () => this.store,
     limit: () => this.queueLimit,
-    send: (actor, call) => this.sendCall(actor, call),
-    add: call => this.add(call),
     isHost: () => this.isHost,
-    isLocal: () => this.isLocal,
     isIdle: () => this.isHost && this.unfinishedCount === 0,
-    runningCount: () => this.runningCount(),
-    onUndeferred: () => this.#isQueueFull || this.wake(1),
-    track: work => this.shutdown.track(work),
+    runningCount: () => this.ask("countRunning", currentJob() ?? 0).catch(() => 0),
+    onUndeferred: () => this.wake(1),
+    track: work => this.shutdown.track(work, 0),
   });
   readonly #signals = new Signals(this);
   /** How many calls the queue accepts beyond its limit for now. */
   #allowance = 0;
   /** `submitAsync` calls waiting for space in the queue. */
-  readonly #waiting: (() => void)[] = [];
+  readonly #waiting: { readonly resolve: () => void; readonly signal: AbortSignal | undefined }[] = [];
 
   /** @internal Whether the host is a cluster node, so tasks may run on other nodes. */
   protected get isNode(): boolean {
@@ -139,78 +146,97 @@ export abstract class PoolClient implements TaskPool {
   /** @internal The number of calls that count toward `queueLimit`. */
   protected abstract readonly unfinishedCount: number;
 
-  /** @internal See `TaskHost.countRunning`. */
-  protected abstract runningCount(): Promise<number>;
+  /** @internal Returns the host's answer to a question. */
+  abstract ask<Q extends Question>(question: Q, about: Subject<Q>): Promise<Answers[Q]>;
 
-  get #isQueueFull(): boolean {
-    return this.unfinishedCount + this.sender.deferredTaskCount >= this.queueLimit + this.#allowance;
+  /** @internal */
+  protected abstract startActor(actor: NewActor): Promise<ActorId>;
+
+  /** @internal See `Actor.create`. */
+  async createActor(actor: NewActor): Promise<ActorId> {
+    this.shutdown.checkAccepts(this);
+    this.checkOpen();
+    return await this.shutdown.track(this.startActor(actor));
   }
 
-  #checkSpace(): void {
-    this.checkOpen();
-    if (this.#isQueueFull) throw new TaskQueueFullError(this.queueLimit);
+  get #queueRoom(): number {
+    return this.queueLimit + this.#allowance - this.unfinishedCount - this.sender.deferred.taskCount;
   }
 
   /** @internal See `Task.submit`. */
-  submit(task: Task, args: readonly unknown[], options: SubmitOptions = {}): RefsOfCall {
+  submit(task: Task, args: readonly unknown[], options: CallOptions = {}): RefsOfCall {
     this.shutdown.checkAccepts(this);
-    this.#checkSpace();
-    const call = { task, inputs: this.#inputsOf(task, args), options, kind: "submit" as const };
-    return this.#send(call, this.#listOf(task)(args)) as RefsOfCall;
+    this.checkOpen();
+    if (this.#queueRoom <= 0) throw new TaskQueueFullError(this.queueLimit);
+    const call = { task, inputs: this.#inputsOf(args), options, kind: "submit" as const };
+    return this.#send(call, this.#listOf(task, options)(args)) as RefsOfCall;
   }
 
   /** @internal See `Task.submitAsync`. */
-  async submitAsync(task: Task, args: readonly unknown[], options: SubmitOptions = {}): Promise<RefsOfCall> {
+  async submitAsync(task: Task, args: readonly unknown[], options: CallOptions = {}): Promise<RefsOfCall> {
     this.shutdown.checkAccepts(this);
-    if (!this.#isQueueFull) this.#checkSpace();
-    const call = { task, inputs: this.#inputsOf(task, args), options, kind: "submitAsync" as const };
+    this.checkOpen();
+    const call = { task, inputs: this.#inputsOf(args), options, kind: "submitAsync" as const };
     // An `await` would retain the arguments.
-    return this.#submitWhenFits(call, this.#listOf(task)(args));
+    return this.#submitWhenFits(call, this.#listOf(task, options)(args));
   }
 
   // Submits a call, capturing its arguments now. Returns a promise only if it must wait for queue or store space. With
   // the `code` option, the first element of `list` is the function.
   #submitWhenFits(call: Submission, list: ListSource): RefsOfCall | Promise<RefsOfCall> {
     call.stopped?.throwIfAborted();
-    if (this.#isQueueFull) {
+    // A cancelled call needs no place in the queue, because it fails at once.
+    const signal = call.stopped ?? call.options.signal;
+    if (this.#queueRoom <= 0 && !signal?.aborted) {
       // Copy the arguments to private memory while waiting. Running tasks may need the store's space to finish.
-      const mark = sharedMemoryMark();
-      const copy = isRef(list) ? undefined : valuesOf(this.store).codec.encodeCopy(list);
-      warnOfSharedMemory(mark);
+      const copy = isRef(list) ? undefined : valuesOf(this.store).codec.encoder.encodeCopy(list);
       const [waiting, source] = [{ ...call, options: { ...call.options } }, copy ?? list];
-      const submitted = this.#whenQueueHasSpace(() => this.#submitWhenFits(waiting, source));
+      const submitted = this.#whenQueueHasSpace(signal, () => this.#submitWhenFits(waiting, source));
       submitted.catch(() => copy?.[Symbol.dispose]());
       return this.shutdown.track(submitted);
     }
-    this.#checkSpace();
+    this.checkOpen();
     return this.#send(call, list);
   }
 
   #send(call: Submission, list: ListSource): RefsOfCall | Promise<RefsOfCall> {
     const { task, inputs, options, kind, hasSignal, stopped: signal = options.signal } = call;
     const rules = jobOptionsOf(task.options, options, hasSignal);
+    const { isDependent } = inputs;
     // Tasks that the scheduler may start ahead of others must not be deferred behind them.
     const { priority = 0, resources, cpus } = rules;
-    const key = priority || resources || cpus === 0 ? JSON.stringify([Math.sign(priority), resources, cpus]) : "";
-    const start: TaskRequest<RefsOfCall>["start"] = (stored, add) => this.#start(call, rules, stored!, add);
-    const request = { name: task.name, key, isDependent: inputs.isDependent, priority, signal, kind, start };
-    return this.sender.submit(request, list, this.workers + this.otherWorkers);
+    const rank = priority || resources || cpus === 0 ? JSON.stringify([Math.sign(priority), resources, cpus]) : "";
+    const key = isDependent ? `dependent ${rank}` : rank;
+    const returns = kind === "map" ? undefined : (options.returns ?? task.options.returns);
+    const isStream = kind !== "map" && isGenerator(task.run);
+    const resultCount = returns ?? (isStream ? 2 : 1);
+    const results: ObjectRef[] = call.bareResults ?? [];
+    const send = (args: ObjectRef) => this.#add(call, rules, args, results, isStream);
+    const request = { name: task.name, kind, key, priority, isDependent, signal, results, resultCount, send };
+    const refs = () => {
+      const [first, second] = results as [ObjectRef<number>, ObjectRef<StreamCell | null>];
+      if (kind === "submit" || kind === "submitAsync") this.shutdown.unread.watch(first, results);
+      return returns !== undefined ? [...results] : isStream ? new RefStream(first, second, this) : first;
+    };
+    return this.sender.submit(request, list, this.workers + this.otherWorkers || 1)?.then(refs) ?? refs();
   }
 
-  #inputsOf(task: Task, args: readonly unknown[]): Inputs {
+  #inputsOf(args: readonly unknown[]): Inputs {
     if (!args.some(mayFreeSpace)) return NO_INPUTS;
-    const refs = args.filter(isRef);
-    const directRefs = task.options.code || args.some(mayContainRefs) ? refs.length : undefined;
-    const isPendingRef = (value: unknown) => isRef(value) && isPending(this.store, value);
-    const pendingSlot = refs.findLast(isPendingRef)?.slot;
-    const isDependent = pendingSlot !== undefined || args.map(firstOf).some(isPendingRef);
-    return { consumes: true, directRefs, pendingSlot, refs: refs.length > 0 ? refs : undefined, isDependent };
+    const isDependent = args.map(firstOf).some(value => isRef(value) && isPending(this.store, value));
+    return { consumes: true, refs: args.filter(isRef), isDependent };
   }
 
-  async #whenQueueHasSpace(submit: () => RefsOfCall | Promise<RefsOfCall>): Promise<RefsOfCall> {
+  async #whenQueueHasSpace<T>(signal: AbortSignal | undefined, submit: () => T | Promise<T>): Promise<T> {
     try {
       // Recheck after waking, because another call may have filled the queue again.
-      while (this.#isQueueFull) await new Promise<void>(resolve => this.#waiting.push(resolve));
+      while (this.#queueRoom <= 0 && !signal?.aborted) {
+        const { promise, resolve } = Promise.withResolvers<void>();
+        const forget = signal && whenAborted(signal, resolve);
+        this.#waiting.push({ resolve, signal });
+        await promise;
+        forget?.();
+      }
       return await submit();
     } catch (error) {
       // The call failed without using its place in the queue, so wake the next waiter.
@@ -225,59 +251,48 @@ export abstract class PoolClient implements TaskPool {
     this.wake(count);
   }
 
-  /** @internal Wakes up to `count` of the calls that wait for space in the queue. */
+  /** @internal Wakes up to `count` of the calls that wait for space in the queue. One that finds none would lose its turn. */
   protected wake(count: number): void {
-    for (let i = 0; i < count && this.#waiting.length > 0; i++) this.#waiting.shift()!();
+    for (let woken = 0; this.#waiting.length > 0 && woken < Math.min(count, this.#queueRoom); ) {
+      const { resolve, signal } = this.#waiting.shift()!;
+      resolve();
+      if (!signal?.aborted) woken++;
+    }
   }
 
   // Returns a builder of the argument list to store. It adds the caller's context, and with `code` the function.
-  #listOf(task: Task, holds?: DisposableStack): (args: readonly unknown[]) => readonly unknown[] {
+  #listOf(
+    task: Task,
+    { returns, shared }: CallOptions & Pick<ArgumentList, "shared">,
+    holds?: DisposableStack,
+  ): (args: readonly unknown[]) => ArgumentList {
     const context = captureContext();
-    if (!task.options.code) return args => withContext(args, context);
+    const extras = shared ? { shared } : returns === 1 ? { returns } : undefined;
+    if (!task.options.code) return args => withContext(args, context, extras);
     const code = this.#functions.put(this.store, task);
     // Later chunks of a `map` need the captured refs, even if the caller disposes of its own.
     if (Array.isArray(code)) for (const ref of code) holds?.use(ref[RETAIN_REFERENCE]());
-    return args => withContext([code, ...args], context);
+    return args => withContext([code, ...args], context, extras);
   }
 
-  // Whether the host must wait for a call's arguments before it assigns a worker. Waiting in the worker is faster, but
-  // would hold resources or a process of its own, and would escape the limit on input bytes.
-  #listsNeeds({ resources, timeoutMs, hasSignal, priority }: JobOptions): boolean {
-    if (this.isNode || this.workers === 0 || this.sender.deferredTaskCount > 0) return true;
-    if ((resources ?? timeoutMs ?? hasSignal ?? priority) !== undefined) return true;
-    return attachmentOf(this.store).segment.spills;
+  // Whether a call's arguments may be pending, remote or spilled when its turn comes. Other calls can be packed.
+  #listsNeeds({ isDependent }: Inputs): boolean {
+    return isDependent || this.isNode || this.sender.deferred.taskCount > 0 || attachmentOf(this.store).segment.spills;
   }
 
-  // See `TaskRequest.start`.
-  #start(call: Submission, rules: JobOptions, args: ObjectRef, add: (call: TaskCall) => void): RefsOfCall | undefined {
-    const { task, inputs, options, kind, bareResults, onEnd } = call;
-    const each = kind === "map";
-    const returns = each ? undefined : task.options.returns;
-    const isStream = !each && isGenerator(task.run);
-    const count = returns ?? (isStream ? 2 : 1);
-    const pending = pendingOf(this.store);
-    const results: ObjectRef[] = bareResults ?? [];
-    while (results.length < count) {
-      const result =
-        kind === "submit" ? pending.promise() : bareResults ? pending.tryPromiseBare() : pending.tryPromise();
-      if (result === undefined) return undefined;
-      results.push(result);
-    }
-    const { module } = task;
-    const name = task.identity.key;
-    const { consumes, directRefs, pendingSlot, refs } = inputs;
-    const needs = refs !== undefined && this.#listsNeeds(rules) ? refs : undefined;
+  #add(call: Submission, rules: JobOptions, args: ObjectRef, results: ObjectRef[], isStream: boolean): void {
+    const { task, inputs, options, kind, onEnd } = call;
+    const { consumes, refs } = inputs;
+    const needs = refs.length > 0 && this.#listsNeeds(inputs) ? refs : undefined;
     const { near, signal } = options;
     // Unused fields are undefined, so that all calls have one shape and messages omit them.
-    add({
-      module,
-      task: name,
+    this.add({
+      module: task.module,
+      task: task.identity.key,
       code: task.options.code || undefined,
-      each: each || undefined,
+      each: kind === "map" || undefined,
       stream: isStream || undefined,
       consumes,
-      directRefs,
-      pendingSlot: this.isHost ? pendingSlot : undefined,
       args,
       results: isStream ? withoutValues(this.store, results) : results,
       options: rules,
@@ -285,34 +300,42 @@ export abstract class PoolClient implements TaskPool {
       near,
       onEnd,
     });
-    const [first, second] = results as [ObjectRef, ObjectRef];
-    if (bareResults === undefined && !each) this.shutdown.unread.watch(first, results);
-    if (signal !== undefined) this.#signals.watch(signal, first);
-    if (returns !== undefined) return results;
-    if (!isStream) return first;
-    const stream = new RefStream(first as ObjectRef<number>, second as ObjectRef<StreamCell | null>);
-    cancelWhenDropped(stream, this, weakCopyOf(first));
-    return stream;
+    if (signal !== undefined) this.#signals.watch(signal, results[0]!);
   }
 
-  /** @internal See `CallSender.call`. */
-  callActor(actor: ActorId, method: string, args: readonly unknown[], needsRef: boolean): ObjectRef | Promise<unknown> {
+  /** @internal Returns a ref to the result of a "call", or a promise for the value of a "run". */
+  callActor(actor: ActorId, method: string, args: readonly unknown[], kind: "call" | "run"): unknown {
     this.shutdown.checkAccepts(this);
     this.checkOpen();
-    const result = this.sender.call(actor, method, args, needsRef);
-    if (needsRef) this.shutdown.unread.watch(result as ObjectRef);
-    return result;
+    const { number, node, concurrency = 1 } = actor;
+    const pending = pendingRefs(this.store, args);
+    const needs = pending.length === 0 ? undefined : pending.map(ref => refsOf(this.store).borrow(ref));
+    const [caller, actorCall] = [currentCaller(), currentContext()?.call];
+    const results: BareRef[] = [];
+    let stored: ObjectRef | undefined;
+    const send = (args: ObjectRef) => {
+      stored = args;
+      this.sendCall({ number, node }, { method, args, needs, result: results[0]!, actorCall, caller });
+    };
+    const request = { name: method, kind, key: keyOf(actor), priority: 0, actor, results, resultCount: 1, send };
+    const sent = this.sender.submit(request, withContext(args, captureContext()), concurrency)?.then(() => results[0]!);
+    // Release the ref explicitly, or the freed arguments would occupy a table entry until the next GC.
+    if (sent !== undefined) return this.#valueOf(sent, results).finally(() => stored?.[Symbol.dispose]());
+    if (kind === "run") return this.#valueOf(results[0]!, results);
+    this.shutdown.unread.watch(results[0]!);
+    return results[0]!;
   }
 
-  /** @internal Stops an actor. The calls that are deferred here get the same grace period as the others. */
+  /** @internal Stops an actor once its calls have finished. @throws (rejects) UnfinishedCallsError, TaskError */
   async disposeActor(actor: ActorAddress): Promise<void> {
-    const flushed = this.sender.flush(actor);
-    if (flushed !== undefined) await race(flushed, { timeoutMs: ACTOR_STOP_GRACE_MS });
-    await this.endActor(actor);
+    const deadline = now() + timeouts.closeMs;
+    const flushed = this.sender.flush(actor, deadline);
+    const unsent = flushed === undefined ? 0 : await flushed;
+    const count = unsent + (await this.ask("endActor", { actor, waitMs: Math.max(0, Math.ceil(deadline - now())) }));
+    if (count === 0) return;
+    const what = `an actor of the pool "${this.store.name}" was disposed of, and waited ${timeouts.closeMs} ms in vain`;
+    throw new UnfinishedCallsError(count, what, "Await the calls first, or cancel them with a signal.");
   }
-
-  /** @internal */
-  protected abstract endActor(actor: ActorAddress): Promise<void>;
 
   /** @internal */
   protected abstract sendCall(actor: ActorAddress, call: MethodCall): void;
@@ -332,7 +355,13 @@ export abstract class PoolClient implements TaskPool {
    *
    * @example `pool.cancel(ref);`
    */
-  abstract cancel(result: ObjectRef): void;
+  cancel(result: ObjectRef): void {
+    checkRef(result, "the task to cancel");
+    if (!this.sender.cancel(result)) this.cancelSent(result);
+  }
+
+  /** @internal */
+  protected abstract cancelSent(result: ObjectRef): void;
 
   /**
    * Waits for and returns a task's result, or any other object in the store. Given an array of refs, returns an array
@@ -346,12 +375,8 @@ export abstract class PoolClient implements TaskPool {
    * ```
    */
   get<T>(ref: ObjectRef<T>, options?: WaitOptions): Promise<T>;
-  // A test double that accepts only one ref must match all overloads. TypeScript compares them with `any` for `T`, which
-  // makes the whole type of `refs` any. It types a double's parameters only if all overloads have the same type parameters.
-  get<T>(refs: readonly ObjectRef<T>[] | (readonly ObjectRef<T>[] & NoInfer<T>), options?: WaitOptions): Promise<T[]>;
-  // biome-ignore lint/suspicious/noExplicitAny: no call matches this overload, but it lets such a double use `ref` as a ref
-  get<_T>(ref: any, options: never): any;
-  get<const T>(refs: T & (ObjectRef | readonly ObjectRef[]), options?: WaitOptions): Promise<ValueOf<T>>;
+  get<T>(refs: readonly ObjectRef<T>[], options?: WaitOptions): Promise<T[]>;
+  get<const R extends ObjectRef | readonly ObjectRef[]>(refs: R, options?: WaitOptions): Promise<ValueOf<R>>;
   get(refs: ObjectRef | readonly ObjectRef[], options?: WaitOptions): Promise<unknown> {
     return this.store.get(refs, options);
   }
@@ -368,19 +393,21 @@ export abstract class PoolClient implements TaskPool {
    * ```
    */
   run<A extends unknown[], R, N extends number | undefined = undefined>(
+    this: NoGenerator<R, "pool.run cannot run a generator: write for await (const ref of task.submit(...))">,
     task: Task<A, R, N> | BoundTask<A, R, N>,
     ...args: NoInfer<Submitted<A>>
-  ): Promise<Awaited<R>> {
+  ): Promise<Awaited<R>>;
+  run(task: unknown, ...args: unknown[]): Promise<unknown> {
     const bareResults: BareRef[] = [];
     // Not an async function, which would retain the arguments while it waits.
     try {
-      const { task: called, options } = unbind(task, "run");
+      const { task: called, options } = unbind(task, "run", this);
       this.shutdown.checkAccepts(this);
       const ended = this.isHost ? Promise.withResolvers<void>() : undefined;
-      const inputs = this.#inputsOf(called, args);
+      const inputs = this.#inputsOf(args);
       const call = { task: called, inputs, options, kind: "run" as const, bareResults, onEnd: ended?.resolve };
-      const submitted = this.#submitWhenFits(call, this.#listOf(called)(args));
-      return this.#valueOf(submitted, bareResults, ended?.promise) as Promise<Awaited<R>>;
+      const submitted = this.#submitWhenFits(call, this.#listOf(called, options)(args));
+      return this.#valueOf(submitted, bareResults, ended?.promise);
     } catch (error) {
       for (const result of bareResults) discard(result);
       return Promise.reject(error);
@@ -402,7 +429,7 @@ export abstract class PoolClient implements TaskPool {
         endWait();
       }
       // The first of several results is written last, so none is freed while the worker writes it.
-      if (Array.isArray(refs)) await store.wait([refs[0]!]);
+      if (Array.isArray(refs)) await this.shutdown.track(store.wait([refs[0]!]), 0);
       return await store.get(refs as ObjectRef);
     } finally {
       for (const result of bareResults) discard(result);
@@ -442,32 +469,40 @@ export abstract class PoolClient implements TaskPool {
   /**
    * Runs a task on each item and returns the results in order. Items are consumed as workers become free, so an endless
    * source does not fill the store. Items that are refs are resolved. A failure cancels the remaining tasks. The options
-   * of `task.with` apply to each chunk.
+   * of `task.with` apply to each chunk. The option `args` has further arguments, which follow the item in each call. They
+   * are stored once, and read once per chunk.
    *
    * An iterator's items are captured as they are yielded. Those of an array, Set or Map are captured at the call, up to
-   * 32 MiB of waiting items: do not mutate the objects in a larger collection until the promise settles.
+   * 32 MiB of waiting items. If one beyond that has changed before its turn, the call rejects with InvalidArgumentError.
    *
    * @throws (rejects) the first error of any item; TaskCancelledError after `timeout` or `signal`; InvalidArgumentError.
    * @example `const doubled = await pool.map(double, [1, 2, 3], { chunk: 2 });`
    */
-  async map<T, R>(
-    task: Task<[T], R> | BoundTask<[T], R>,
-    items: Iterable<OrRef<NoInfer<T>>> | AsyncIterable<OrRef<NoInfer<T>>>,
-    options?: MapOptions,
-  ): Promise<Awaited<R>[]> {
-    const { task: called, options: chunkOptions } = unbind(task, "map");
-    const settings = checkMap(items, options);
+  map<T, R, A extends unknown[] = [], Given = undefined>(
+    this: NoGenerator<R, "pool.map cannot run a generator: call task.submit(item) for each item, or return an array"> &
+      IfSome<[Given, A], [undefined, [unknown, ...unknown[]]], "pass the other arguments as { args: [...] }", unknown>,
+    task: Task<[T, ...A], R> | BoundTask<[T, ...A], R>,
+    items: NoInfer<Iterable<Submitted<[T]>[0]> | AsyncIterable<Submitted<[T]>[0]>>,
+    options?: MapOptions & { args?: NoInfer<Readonly<Submitted<A>>> } & { args?: Given },
+  ): Promise<Awaited<R>[]>;
+  async map(task: unknown, items: Items, options?: AllMapOptions): Promise<unknown[]> {
+    const { task: called, options: chunkOptions } = unbind(task, "map", this);
+    const settings = checkMap(items, options, chunkOptions.signal);
     this.shutdown.checkAccepts(this);
     const abortable = (settings.signal ?? settings.timeoutMs) !== undefined && { hasSignal: true as const };
     using holds = new DisposableStack();
+    const shared = settings.args.length > 0 && holds.use(pendingOf(this.store).promise() as ObjectRef<unknown[]>);
+    // Unlike a put, this overflows in a full store.
+    if (shared) pendingOf(this.store).fulfil(shared, settings.args, true);
+    const sharedRefs = settings.args.filter(isRef);
     const pool: MapPool = {
       store: this.store,
       workers: () => this.workers + this.otherWorkers,
-      listOf: this.#listOf(called, holds),
+      listOf: this.#listOf(called, shared ? { shared } : {}, holds),
       submit: (args, list, stopped) => {
         const call = {
           task: called,
-          inputs: this.#inputsOf(called, args),
+          inputs: this.#inputsOf(args.concat(sharedRefs)),
           options: chunkOptions,
           stopped,
           ...abortable,
@@ -478,7 +513,7 @@ export abstract class PoolClient implements TaskPool {
       cancel: result => this.cancel(result),
       abort: results => this.#signals.cancel(results.map(wordsOf)),
     };
-    return (await this.shutdown.track(runMap(pool, called.name, items, settings))) as Awaited<R>[];
+    return await this.shutdown.track(runMap(pool, called.name, items, settings), 0);
   }
 }
 
@@ -490,8 +525,4 @@ function mayFreeSpace(argument: unknown): boolean {
 
 function firstOf(argument: unknown): unknown {
   return Array.isArray(argument) ? argument[0] : argument;
-}
-
-function mayContainRefs(argument: unknown): boolean {
-  return typeof argument === "object" && argument !== null && !isRef(argument);
 }

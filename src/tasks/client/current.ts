@@ -4,11 +4,14 @@ import type { ObjectRef } from "../../object/ref.ts";
 import { keptAcrossReloads, keptByOtherCopies } from "../../runtime/modules/hot-reload.ts";
 import { storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
+import type { OpenStreams } from "./open-streams.ts";
 
 /** The interface that every registered pool provides. */
 export interface OpenPool {
   /** The store that holds arguments and results. */
   readonly store: Store;
+  /** @internal */
+  readonly streams: OpenStreams;
   /** @internal See `PoolClient.resumeStream`. */
   resumeStream(checkpoint: ObjectRef, shouldContinue: boolean): void;
 }

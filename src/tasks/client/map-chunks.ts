@@ -1,13 +1,15 @@
 import { isTypedArray } from "node:util/types";
 import { isThenable, whenAborted } from "../../base/async/race.ts";
+import { attempt } from "../../base/attempt.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import { EncodedCopy, isImmutable, type Preserved } from "../../object/encoded.ts";
 import { payloadBytes } from "../../object/item.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { crc32 } from "../../runtime/values/hash.ts";
 import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import { freeArguments } from "../protocol/arguments.ts";
+import type { ListSource } from "../protocol/arguments.ts";
 import { STORE_SHARE } from "../protocol/store-share.ts";
-import { sharedMemoryMark, warnOfSharedMemory } from "./shared-memory.ts";
 
 /** Limit on the bytes copied from items that wait to be sent, so a `map` over gigabytes does not double memory use. */
 const MAX_COPIED_BYTES = 32 * 2 ** 20;
@@ -16,18 +18,19 @@ const COPY_OVERHEAD_BYTES = 200;
 
 export type Items = Iterable<unknown> | AsyncIterable<unknown>;
 
-/** Receives the chunks of a `map`. */
-export interface ChunkSink {
-  /** Aborted if the `map` stops early for another reason than an error from `send`. */
-  readonly stopped: AbortSignal;
-  /** Copies an item, so it cannot change while its chunk fills up. */
-  preserve(item: unknown): Preserved;
-  /** Copies a chunk, so it cannot change before it is sent. */
-  copy(chunk: readonly unknown[]): ChunkCopy;
-  /** Lets the workers start on the chunks sent so far, without waiting for a microtask. */
+/** The pool operations that `map` needs. */
+export interface MapPool {
+  readonly store: Store;
+  /** The number of workers across all nodes. */
+  workers(): number;
+  /** Builds the argument list to store for these items. */
+  listOf(items: readonly unknown[]): readonly unknown[];
+  /** Submits a chunk. Returns a promise only if it must wait. */
+  submit(items: readonly unknown[], list: ListSource, stopped: AbortSignal): ObjectRef | Promise<ObjectRef>;
   flush(): void;
-  /** Submits a chunk, from its copy if given. Returns a promise if the next chunk must wait. */
-  send(chunk: readonly unknown[], copy?: ChunkCopy): Promise<void> | undefined;
+  cancel(result: ObjectRef): void;
+  /** Cancels tasks, and kills the workers of those that ignore it. */
+  abort(results: readonly ObjectRef[]): void;
 }
 
 /** Sends items in chunks. A collection's items are copied now, and an iterator's items as they are yielded. */
@@ -42,44 +45,63 @@ export function sendChunks(items: Items, size: number, sink: ChunkSink): Promise
 /** Copies the items up front, because they could be mutated while the promises among them are awaited. */
 function preserveAll(items: readonly unknown[], sink: ChunkSink): Iterable<unknown> {
   let bytes = 0;
-  const preserved = items.map(item => {
-    if (bytes >= MAX_COPIED_BYTES || isImmutable(item) || isThenable(item)) return undefined;
+  const captured = items.map(item => {
+    if (isImmutable(item) || isThenable(item)) return undefined;
+    if (bytes >= MAX_COPIED_BYTES) return attempt(() => sink.checksum([item]));
     const one = sink.preserve(item);
     bytes += one.bytes + COPY_OVERHEAD_BYTES;
     return one;
   });
-  return items.values().map((item, i) => preserved[i]?.restore() ?? item);
+  return items.values().map((item, i) => {
+    const one = captured[i];
+    if (typeof one !== "number") return one?.restore() ?? item;
+    checkUnchanged([item], i, one, sink);
+    return item;
+  });
 }
 
 async function sendCollected(items: readonly unknown[], size: number, sink: ChunkSink): Promise<void> {
-  let copies: Map<number, ChunkCopy> | undefined;
+  let captured: Captured | undefined;
   for (let start = 0; start < items.length; start += size) {
-    const waiting = sink.send(items.slice(start, start + size), copies?.get(start));
-    copies?.delete(start);
+    const chunk = items.slice(start, start + size);
+    const one = captured?.get(start);
+    captured?.delete(start);
+    if (typeof one === "number") checkUnchanged(chunk, start, one, sink);
+    const waiting = sink.send(chunk, typeof one === "number" ? undefined : one);
     if (waiting === undefined) continue;
-    // Copy the remaining items before the first wait, during which the caller's code could mutate them.
-    copies ??= copiesFrom(items, start + size, size, sink);
+    // Capture the remaining items before the first wait, during which the caller's code could mutate them.
+    captured ??= captureFrom(items, start + size, size, sink);
     await waiting;
   }
 }
 
-/** Copies the mutable chunks, keyed by the index of their first item. */
-function copiesFrom(items: readonly unknown[], first: number, size: number, sink: ChunkSink): Map<number, ChunkCopy> {
-  sink.flush();
-  const copies = new Map<number, ChunkCopy>();
-  for (let start = first, bytes = 0; start < items.length && bytes < MAX_COPIED_BYTES; start += size) {
+/** Copies of the mutable chunks, or beyond `MAX_COPIED_BYTES` their checksums, by the index of their first item. */
+type Captured = Map<number, ChunkCopy | number>;
+
+function captureFrom(items: readonly unknown[], first: number, size: number, sink: ChunkSink): Captured {
+  // Let the workers start on the chunks sent so far, without waiting for a microtask.
+  sink.pool.flush();
+  const captured: Captured = new Map();
+  for (let start = first, bytes = 0; start < items.length; start += size) {
     const chunk = items.slice(start, start + size);
     if (chunk.every(isImmutable)) continue;
     try {
-      const copy = sink.copy(chunk);
-      copies.set(start, copy);
-      bytes += copy.bytes + COPY_OVERHEAD_BYTES;
+      const copy = bytes < MAX_COPIED_BYTES ? sink.copy(chunk) : undefined;
+      captured.set(start, copy ?? sink.checksum(chunk));
+      if (copy !== undefined) bytes += copy.bytes + COPY_OVERHEAD_BYTES;
     } catch {
       // Ignore the error for now. It recurs when this chunk is sent, after any errors of earlier items.
       break;
     }
   }
-  return copies;
+  return captured;
+}
+
+function checkUnchanged(chunk: readonly unknown[], start: number, checksum: number, sink: ChunkSink): void {
+  if (sink.checksum(chunk) === checksum) return;
+  const which = chunk.length === 1 ? `item ${start}` : `one of the items ${start} to ${start + chunk.length - 1}`;
+  const what = `${which} has changed since map was called, and the collection was too large to copy`;
+  throw new InvalidArgumentError(what, {}, "await the map before you modify its items, or pass a generator");
 }
 
 async function sendYielded(items: Items, size: number, sink: ChunkSink): Promise<void> {
@@ -121,24 +143,43 @@ export interface ChunkCopy {
   readonly bytes: number;
 }
 
-/** Copies the waiting chunks of a `map`. While the store has ample space they go there, which saves a second copy. */
-export class ChunkCopies {
-  readonly #store: Store;
+/** Submits the chunks of a `map`, and copies those that wait: to the store if it has ample space, which saves a second copy. */
+export class ChunkSink {
   readonly #unsent = new Set<ObjectRef | EncodedCopy>();
   #bytesLeft: number;
 
-  constructor(store: Store, freeBytes: number) {
-    this.#store = store;
+  /** `stopped` is aborted if the `map` stops early for another reason than an error from `send`. */
+  constructor(
+    readonly pool: MapPool,
+    readonly stopped: AbortSignal,
+    freeBytes: number,
+    readonly onSubmit: (result: ObjectRef) => Promise<void> | undefined,
+  ) {
     // The chunks that are sent need the other half.
     this.#bytesLeft = (STORE_SHARE * freeBytes) / 2;
   }
 
-  /** @throws EncodeError */
-  add(list: readonly unknown[]): ChunkCopy {
-    const { codec, writer } = valuesOf(this.#store);
-    const mark = sharedMemoryMark();
-    return codec.withEncoded(list, encoded => {
-      warnOfSharedMemory(mark);
+  /** Submits a chunk, from its copy if given. Returns a promise if the next chunk must wait. */
+  send(chunk: readonly unknown[], copy?: ChunkCopy): Promise<void> | undefined {
+    this.stopped.throwIfAborted();
+    const result = this.pool.submit(chunk, copy?.list ?? this.pool.listOf(chunk), this.stopped);
+    const add = (ref: ObjectRef) => {
+      // From now on, the chunk's job frees its arguments.
+      if (copy !== undefined) this.#unsent.delete(copy.list);
+      return this.onSubmit(ref);
+    };
+    return result instanceof Promise ? result.then(add) : add(result);
+  }
+
+  /** Copies an item, so it cannot change while its chunk fills up. */
+  preserve(item: unknown): Preserved {
+    return valuesOf(this.pool.store).codec.preserve(item);
+  }
+
+  /** Copies a chunk, so it cannot change before it is sent. @throws EncodeError */
+  copy(chunk: readonly unknown[]): ChunkCopy {
+    const { codec, writer } = valuesOf(this.pool.store);
+    return codec.encoder.withEncoded(this.pool.listOf(chunk), encoded => {
       const bytes = payloadBytes(encoded);
       const ref = bytes >= MIN_STORED_BYTES && bytes <= this.#bytesLeft ? writer.tryPut(encoded) : undefined;
       const copy = ref ?? new EncodedCopy(encoded);
@@ -148,16 +189,18 @@ export class ChunkCopies {
     });
   }
 
-  /** From now on, the chunk's job frees its arguments. */
-  onSent({ list }: ChunkCopy): void {
-    this.#unsent.delete(list);
+  /** Hashes items that are not copied. @throws EncodeError */
+  checksum(items: readonly unknown[]): number {
+    return valuesOf(this.pool.store).codec.encoder.withEncoded(items, ({ inband, buffers, references }) =>
+      [crc32(inband), ...buffers.map(bytes => crc32(bytes)), ...references.map(({ slot }) => slot)].reduce(
+        (sum, part) => (Math.imul(sum, 31) + part) | 0,
+      ),
+    );
   }
 
   /** Releases the chunks that were never sent. */
   close(): void {
-    for (const list of this.#unsent)
-      if (list instanceof EncodedCopy) list[Symbol.dispose]();
-      else freeArguments(this.#store, list);
+    for (const list of this.#unsent) list[Symbol.dispose]();
     this.#unsent.clear();
   }
 }

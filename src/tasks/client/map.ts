@@ -1,45 +1,44 @@
-import { checkInteger, checkOptionsStrict, showValue } from "../../base/arguments.ts";
+import { checkInteger, checkOptions, showValue } from "../../base/arguments.ts";
 import { race, whenAborted } from "../../base/async/race.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import type { Duration } from "../../base/units/duration.ts";
-import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
+import { BUFFER_THRESHOLD } from "../../object/object-encoder.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { coalesced, now, startUserTimeout } from "../../runtime/time/clock.ts";
 import { inspectorOf, valuesOf } from "../../store/access.ts";
-import type { Store } from "../../store/store.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
-import type { ListSource } from "../protocol/arguments.ts";
 import { TaskCancelledError } from "../protocol/errors.ts";
 import { requestedErrors } from "../protocol/failure.ts";
 import { STORE_SHARE } from "../protocol/store-share.ts";
 import { MAP_POLL_MS } from "../timeouts.ts";
-import { ChunkCopies, type ChunkSink, type Items, sendChunks } from "./map-chunks.ts";
+import { ChunkSink, type Items, type MapPool, sendChunks } from "./map-chunks.ts";
 import { checkSignal, normalizeTimeout } from "./submit-options.ts";
 
 /** Options of `map`. */
 export interface MapOptions {
-  /** Items per task. Default: 1. */
+  /** Items per task. A task reads its items as one value, so they share the objects they have in common. Default: 1. */
   chunk?: number;
   /**
    * Cancels the whole `map` after this many milliseconds, or after a time like `"1m"`. For each task, use `task.with`.
    * Default: no timeout.
    */
   timeout?: Duration;
-  /** @deprecated Use `timeout`. */
-  timeoutMs?: Duration;
   /** Aborting this signal cancels the `map`. Default: none. */
   signal?: AbortSignal;
 }
 
 /** Validated `MapOptions`. */
 interface MapSettings {
+  readonly args: readonly unknown[];
   readonly chunk: number;
   readonly timeoutMs: number | undefined;
   readonly signal: AbortSignal | undefined;
 }
 
-const MAP_OPTION_NAMES = new OptionNames<MapOptions>("map", { chunk: 1, timeout: "or Ms", signal: 1 });
+export type AllMapOptions = MapOptions & { args?: readonly unknown[] };
+
+const MAP_OPTION_NAMES = new OptionNames<AllMapOptions>("map", { args: 1, chunk: 1, timeout: 1, signal: 1 });
 
 /** Bounds on the chunks in flight per worker. Within them, `map` aims to keep `AHEAD_MS` of work queued. */
 const MIN_AHEAD = 2;
@@ -49,29 +48,14 @@ const AHEAD_MS = 10;
 const BYTES_PER_MS = 2 ** 26;
 /** The weight of the newest sample in the moving average of the time per chunk. */
 const SMOOTHING = 0.1;
-/** The pool operations that `map` needs. */
-export interface MapPool {
-  readonly store: Store;
-  /** The number of workers across all nodes. */
-  workers(): number;
-  /** Builds the argument list to store for these items. */
-  listOf(items: readonly unknown[]): readonly unknown[];
-  /** Submits a chunk. Returns a promise only if it must wait. */
-  submit(items: readonly unknown[], list: ListSource, stopped: AbortSignal): ObjectRef | Promise<ObjectRef>;
-  flush(): void;
-  cancel(result: ObjectRef): void;
-  /** Cancels tasks, and kills the workers of those that ignore it. */
-  abort(results: readonly ObjectRef[]): void;
-}
 
 /** See `PoolClient.map`. `task` names the task in errors. */
 export async function runMap(pool: MapPool, task: string, items: Items, settings: MapSettings): Promise<unknown[]> {
   const { chunk: chunkSize, timeoutMs, signal } = settings;
-  const { codec } = valuesOf(pool.store);
   const stopped = new AbortController();
   const { capacity, used } = pool.store.stats();
   const chunks = new RunningChunks(pool, stopped, capacity - used);
-  const copies = new ChunkCopies(pool.store, capacity - used);
+  const sink = new ChunkSink(pool, stopped.signal, capacity - used, result => chunks.add(result));
   const cancel = (why: string) => {
     chunks.isAborted = true;
     stopped.abort(new TaskCancelledError(`map of task "${task}" was cancelled: ${why}`, { task, pid: 0 }));
@@ -85,21 +69,6 @@ export async function runMap(pool: MapPool, task: string, items: Items, settings
     timeoutMs === undefined
       ? undefined
       : startUserTimeout(() => cancel(`it took longer than ${timeoutMs} ms`), timeoutMs);
-  const sink: ChunkSink = {
-    stopped: stopped.signal,
-    preserve: item => codec.preserve(item),
-    copy: chunk => copies.add(pool.listOf(chunk)),
-    flush: () => pool.flush(),
-    send(chunk, copy) {
-      stopped.signal.throwIfAborted();
-      const result = pool.submit(chunk, copy?.list ?? pool.listOf(chunk), stopped.signal);
-      const add = (ref: ObjectRef) => {
-        if (copy !== undefined) copies.onSent(copy);
-        return chunks.add(ref);
-      };
-      return result instanceof Promise ? result.then(add) : add(result);
-    },
-  };
   try {
     const results = sendChunks(items, chunkSize, sink).then(() => chunks.results());
     return await race(results, { signal: stopped.signal });
@@ -107,20 +76,28 @@ export async function runMap(pool: MapPool, task: string, items: Items, settings
     timer?.cancel();
     forgetSignal?.();
     chunks.close();
-    copies.close();
+    sink.close();
   }
 }
 
-/** Validates the items and options of `map`. @throws InvalidArgumentError */
-export function checkMap(items: unknown, options: MapOptions | undefined): MapSettings {
+/** Validates the items and options of `map`. `bound` is the signal of `task.with`. @throws InvalidArgumentError */
+export function checkMap(
+  items: unknown,
+  options: AllMapOptions | undefined,
+  bound: AbortSignal | undefined,
+): MapSettings {
   const list = items as Partial<Iterable<unknown> & AsyncIterable<unknown>> | undefined;
   if (typeof (list?.[Symbol.asyncIterator] ?? list?.[Symbol.iterator]) !== "function")
     throw new InvalidArgumentError(`the items are ${showValue(items)}`, {}, "pass an array or another iterable");
-  checkOptionsStrict(options, "{ chunk: 16 }", MAP_OPTION_NAMES);
+  checkOptions(options, "{ chunk: 16 }", MAP_OPTION_NAMES);
   const chunk = options?.chunk ?? 1;
   if (chunk !== Infinity) checkInteger(chunk, "chunk", 1);
-  checkSignal(options?.signal);
-  return { chunk, timeoutMs: normalizeTimeout(options), signal: options?.signal };
+  for (const signal of [bound, options?.signal]) checkSignal(signal);
+  const args = options?.args ?? [];
+  if (!Array.isArray(args))
+    throw new InvalidArgumentError("args is not an array", {}, "write { args: [first, second] }");
+  const signal = bound && options?.signal ? AbortSignal.any([bound, options.signal]) : (bound ?? options?.signal);
+  return { args, chunk, timeoutMs: normalizeTimeout(options), signal };
 }
 
 /** The submitted chunks of a `map`. Results are read in the order they finish, so a slow chunk holds up no others. */
@@ -193,7 +170,7 @@ class RunningChunks {
       // If chunks are short, sleep until about half are done. A wake-up for each would take CPU time from the workers.
       if (this.#running.size > this.#workers * MIN_AHEAD) {
         const middle = [...this.#running.keys()][this.#running.size >> 1]!;
-        await this.#pool.store.wait([middle], { signal, timeoutMs: AHEAD_MS });
+        await this.#pool.store.wait([middle], { signal, timeout: AHEAD_MS });
       }
       await this.#readReady({ signal });
     }
@@ -205,7 +182,7 @@ class RunningChunks {
     if (this.#running.size === 0) return;
     this.#pollLater();
     if (this.#isReading) return;
-    this.#polling ??= this.#readReady({ timeoutMs: 0 })
+    this.#polling ??= this.#readReady({ timeout: 0 })
       .catch(error => this.#stopped.abort(error))
       .finally(() => (this.#polling = undefined));
   }, MAP_POLL_MS);

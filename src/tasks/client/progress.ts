@@ -1,5 +1,6 @@
-import { ProgressLine, progressBar, type Terminal } from "../../base/text/progress-line.ts";
-import { startInterval, type Timeout } from "../../runtime/time/clock.ts";
+import { isTerminal, STDERR } from "../../base/system/write-all.ts";
+import { ProgressLine, progressBar } from "../../base/text/progress-line.ts";
+import { startInterval } from "../../runtime/time/clock.ts";
 
 /** A pool's task counts. */
 export interface Progress {
@@ -15,30 +16,20 @@ export interface Progress {
 const REDRAW_INTERVAL_MS = 100;
 const WIDTH = 30;
 
-/** A one-line terminal display of how many tasks are done. */
-export class ProgressBar {
-  readonly #line: ProgressLine;
-  readonly #progress: () => Progress;
-  readonly #timer: Timeout;
-
-  constructor(terminal: Terminal, progress: () => Progress) {
-    this.#line = new ProgressLine(terminal);
-    this.#progress = progress;
-    this.#timer = startInterval(() => this.#draw(), REDRAW_INTERVAL_MS).unref();
-  }
-
-  /** Draws the final counts and ends the line. */
-  end(): void {
-    this.#timer.cancel();
-    this.#draw();
-    this.#line.finish();
-  }
-
-  #draw(): void {
-    const { waiting, running, done, failed } = this.#progress();
+/** Shows how many tasks are done, if stderr is a terminal. Returns a function that draws the final counts and ends the line. */
+export function showProgress(progress: () => Progress): (() => void) | undefined {
+  if (!isTerminal(STDERR)) return undefined;
+  const line = new ProgressLine();
+  const draw = () => {
+    const { waiting, running, done, failed } = progress();
     const total = waiting + running + done;
-    if (total === 0) return;
     const failures = failed > 0 ? `, ${failed} failed` : "";
-    this.#line.update(`[${progressBar(done, total, WIDTH)}] ${done} of ${total} tasks${failures}`);
-  }
+    if (total > 0) line.update(`[${progressBar(done, total, WIDTH)}] ${done} of ${total} tasks${failures}`);
+  };
+  const timer = startInterval(draw, REDRAW_INTERVAL_MS).unref();
+  return () => {
+    timer.cancel();
+    draw();
+    line.finish();
+  };
 }

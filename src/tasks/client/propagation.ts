@@ -1,7 +1,8 @@
 /** Carries context, such as a trace, from the code that makes a call to the function that the call runs. */
 
-import { showValue, warnOnce } from "../../base/arguments.ts";
+import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
+import type { ObjectRef } from "../../object/ref.ts";
 import { keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
 import { type TaskContext, taskContext } from "./context.ts";
 
@@ -22,15 +23,22 @@ export type Captured = readonly (readonly [name: string, value: unknown])[];
 
 /**
  * A stored argument list. As a property of the list, the context reaches retries and other nodes without the hosts
- * knowing of it, and workers of earlier releases ignore it.
+ * knowing of it.
  */
-export type ArgumentList = readonly unknown[] & { readonly context?: Captured };
+export type ArgumentList = readonly unknown[] & {
+  readonly context?: Captured;
+  /** The `args` of a `map`, which follow each item. */
+  readonly shared?: ObjectRef<unknown[]>;
+  /** Set for a call with `returns: 1`, which the number of its results doesn't tell from a plain one. */
+  readonly returns?: 1;
+};
 
 const propagators = keptAcrossReloads("propagators", () => new Map<string, ContextPropagator>());
 
 /**
  * Carries context from `submit`, `run`, `map` and actor calls into the functions that they run, until the result is
  * disposed. Workers need the propagator too, so call this in a module that your tasks' modules import, or in a preload.
+ * Without it, a call that has this context fails.
  *
  * @param name identifies the propagator across processes; a later one with the same name replaces it
  * @throws InvalidArgumentError if an argument is invalid.
@@ -64,8 +72,8 @@ export function captureContext(): Captured | undefined {
   return captured.length === 0 ? undefined : captured;
 }
 
-export function withContext(args: readonly unknown[], context: Captured | undefined): ArgumentList {
-  return context === undefined ? args : Object.assign([...args], { context });
+export function withContext(args: readonly unknown[], context: Captured | undefined, extras?: object): ArgumentList {
+  return (context ?? extras) === undefined ? args : Object.assign([...args], context && { context }, extras);
 }
 
 /**
@@ -113,7 +121,6 @@ export function restoreContext<T extends { readonly outcome: unknown }>(
 function restoreOne(name: string, value: unknown, run: () => Promise<void>): unknown {
   const propagator = propagators.get(name);
   if (propagator !== undefined) return propagator.restore(value, run, taskContext()!);
-  const advice = "Call propagateContext in a module that the task's module imports.";
-  warnOnce(`context ${name}`, () => `Tasks run without the context "${name}" in process ${process.pid}. ${advice}`);
-  return run();
+  const what = `the call has the context "${name}", but process ${process.pid} has no propagator to restore it`;
+  throw new InvalidArgumentError(what, {}, "Call propagateContext in a module that the task's module imports.");
 }

@@ -19,18 +19,15 @@ const MAX_CACHED_FUNCTIONS = 1000;
 /** By the slot of the stored function, because formatting its ref would take longer than a short task too. */
 const functions = new Map<number, { readonly ref: ObjectRef; readonly sent: TaskFunction }>();
 
-/** Functions above this encoded size are encoded only once, since redoing it for every call would be too slow. */
-const MAX_REENCODED_BYTES = 256 * 1024;
-
 /** A stored function, followed by the refs that it captures, if any. The arguments of each call keep those alive. */
 export type SentCode = ObjectRef<Uint8Array> | [ObjectRef<Uint8Array>, ...ObjectRef[]];
 
 interface SentFunction {
   readonly ref: ObjectRef<Uint8Array>;
-  /** Weak copies of the captured refs. A function with any is encoded for every call, to get the refs themselves. */
+  /** Weak copies of the captured refs. */
   readonly captured: readonly ObjectRef[];
-  /** The encoded function, for detecting changes to captured variables. Undefined once changes are ignored. */
-  bytes: Uint8Array | undefined;
+  /** The encoded function, for detecting changes to captured variables. */
+  readonly bytes: Uint8Array;
 }
 
 /** Serializes and stores the functions of tasks that have the `code` option. */
@@ -43,38 +40,20 @@ export class SentFunctions {
     const known = this.#last.get(task);
     // A connected pool changes its store if the server has recreated it.
     const last = known && storeOfRef(known.ref) === store ? known : undefined;
-    if (last !== undefined && last.bytes === undefined) return last.ref;
-    if (last?.captured.length === 0 && last.bytes!.length > MAX_REENCODED_BYTES)
-      return freeze(task, last, `they exceed ${MAX_REENCODED_BYTES / 1024} KiB`);
     const { retryOn, retries, retryDelayMs, returns } = task.options;
-    let bytes: Uint8Array;
-    try {
-      this.#encoder ??= new Encoder({
-        code: true,
-        automaticNames: true,
-        acceptReferences: true,
-        bufferThreshold: Infinity,
-      });
-      bytes = this.#encoder.encode({ run: task.run, options: { retryOn, retries, retryDelayMs, returns } });
-    } catch (error) {
-      if (last?.captured.length !== 0) throw error;
-      return freeze(task, last, `they can no longer be encoded (${(error as Error).message})`);
-    }
+    this.#encoder ??= new Encoder({
+      code: true,
+      automaticNames: true,
+      acceptReferences: true,
+      bufferThreshold: Infinity,
+    });
+    const bytes = this.#encoder.encode({ run: task.run, options: { retryOn, retries, retryDelayMs, returns } });
     const refs = this.#encoder.references.splice(0) as ObjectRef[];
-    const isSame =
-      last && Buffer.compare(last.bytes!, bytes) === 0 && refs.every((r, i) => r.equals(last.captured[i]!));
+    const isSame = last && Buffer.compare(last.bytes, bytes) === 0 && refs.every((r, i) => r.equals(last.captured[i]!));
     const ref = isSame ? last.ref : store.put(bytes);
     if (!isSame) this.#last.set(task, { ref, bytes, captured: refs.map(one => weakCopyOf(one)) });
     return refs.length === 0 ? ref : [ref, ...refs];
   }
-}
-
-/** Warns, and uses the last stored version of the function for all further calls. */
-function freeze({ name }: Task, sent: SentFunction, reason: string): ObjectRef<Uint8Array> {
-  const text = `task "${name}" will not see changes to its captured variables, because ${reason}. Pass them as arguments or refs.`;
-  process.emitWarning(text, "PlasmidWarning");
-  sent.bytes = undefined;
-  return sent.ref;
 }
 
 /** Loads a function that `SentFunctions.put` stored. */
@@ -85,7 +64,7 @@ export async function functionOf(store: Store, code: SentCode): Promise<TaskFunc
   // Borrowed, because the cache outlives the call.
   const references = (Array.isArray(code) ? code.slice(1) : []).map(one => refsOf(store).borrow(one));
   const bytes = await store.get(ref);
-  const decoder = new Decoder({ ...valuesOf(store).codec.resolveOptions, code: true }, true);
+  const decoder = new Decoder({ ...valuesOf(store).codec.decoder.resolveOptions, code: true }, true);
   const read = async (): Promise<unknown> => {
     try {
       return decoder.decode(bytes, null, references);

@@ -1,59 +1,80 @@
-import { checkOptions, isOptions, showValue, warnOnce } from "../../base/arguments.ts";
+import { checkOptions } from "../../base/arguments.ts";
 import { pause, race } from "../../base/async/race.ts";
+import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
+import { timeouts } from "../../base/timeouts.ts";
 import type { Duration } from "../../base/units/duration.ts";
+import { NO_REF, type ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { inEmptyContext } from "../../runtime/context/empty-context.ts";
+import { attachmentOf, gateOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { timeoutOf } from "../../store/wait/wait-options.ts";
-import { DRAIN_POLL_MS, KEEP_ALIVE_POLL_MS } from "../timeouts.ts";
+import { isPending, isUnusable } from "../protocol/arguments.ts";
+import { UnfinishedCallsError } from "../protocol/errors.ts";
+import { CALL_COUNT_TIMEOUT_MS, DRAIN_POLL_MS, KEEP_ALIVE_POLL_MS } from "../timeouts.ts";
 import { taskContext } from "./context.ts";
+import type { OpenStreams } from "./open-streams.ts";
 import { UnreadFailures } from "./unread-failures.ts";
 
 /** Options for `pool.close`. */
 export interface CloseOptions {
   /**
-   * Refuses new calls, and waits for those that were already made, with their subtasks. The store then stays open, so
-   * that you can read the results. Default: false.
+   * With false, cancels the unfinished calls at once. With true, waits for them without a default limit, resolves even
+   * after the `timeout`, and leaves the store open, so that you can read the results. Default: wait, then close the store.
    */
   drain?: boolean;
   /**
-   * With `drain`, how long to wait before the unfinished tasks are cancelled: milliseconds, or a string like `"30s"`.
-   * Default: no limit.
+   * How long to wait before the unfinished calls are cancelled: milliseconds, or a string like `"1m"`. Default: 30,000,
+   * or no limit with `drain: true`.
    */
   timeout?: Duration;
-  /** @deprecated Use `timeout`. */
-  timeoutMs?: Duration;
 }
 
-const OPTION_NAMES = new OptionNames<CloseOptions>("close", { drain: 1, timeout: "or Ms" });
+const OPTION_NAMES = new OptionNames<CloseOptions>("close", { drain: "boolean", timeout: 1 });
 
 /** What differs between the kinds of pool. */
 export interface Closable {
   store(): Store;
-  /** Whether the host has finished all of this pool's work. */
+  /** Whether the host has finished all of this pool's work, including generators and cancelled calls. */
   isIdle(signal: AbortSignal): boolean | Promise<boolean>;
+  /** See `TaskHost.countCalls`. Once `signal` is aborted, the result is an estimate that needs no server. */
+  countCalls(max: number, signal: AbortSignal): number | Promise<number>;
   /** Cancels the remaining work, and leaves the store open. */
-  stop(hasDrained: boolean): void | Promise<void>;
+  stop(): void | Promise<void>;
+}
+
+/** The work of a client that its host does not know of. */
+interface ClientWork {
+  readonly streams: OpenStreams;
+  deferredCount(): number;
+  /** Cancels tasks, and kills the workers of those that ignore it. */
+  abort(results: readonly ObjectRef[]): void;
 }
 
 /** Closes a pool, at once or after its work has finished. */
 export class Shutdown {
   readonly unread = new UnreadFailures();
-  /** The number of calls that were accepted, but may still hand work to the host. */
+  readonly #client: ClientWork;
+  /** The number of operations that were accepted, but may still hand work to the host. */
   #pendingCount = 0;
-  /** Exists from the start of a drain. Aborted at its end. */
-  #drain: AbortController | undefined;
+  /** The calls among them that neither the sender nor the host has yet. */
+  #waitingCount = 0;
+  #isDraining = false;
   #stopped: { readonly done: void | Promise<void> } | undefined;
-  #isClosed = false;
+  #closed: Promise<void> | undefined;
   readonly #stopping = new AbortController();
   /** Set if nothing but `#holdUntilIdle` keeps the process alive for the pool. */
   #unreferenced: Closable | undefined;
   #isHolding = false;
   #hasNewCalls = false;
 
-  /** From each call on, keeps the process alive for as long as a drain would wait. */
+  constructor(client: ClientWork) {
+    this.#client = client;
+  }
+
+  /** From each call on, keeps the process alive for as long as `close` would wait. */
   keepAliveWhileBusy(pool: Closable): void {
     this.#unreferenced = pool;
   }
@@ -62,29 +83,41 @@ export class Shutdown {
   checkAccepts(pool: { readonly store: Store }): void {
     this.#hasNewCalls = true;
     if (this.#unreferenced !== undefined && !this.#isHolding) void inEmptyContext(this.#holdUntilIdle);
-    if (this.#drain === undefined || this.#stopped !== undefined || taskContext() !== undefined) return;
+    if (!this.#isDraining || this.#stopped !== undefined || taskContext() !== undefined) return;
     const advice = "stop the code that makes calls before you close the pool";
     throw new InvalidArgumentError("the pool is closing", { store: pool.store.name }, advice);
   }
 
-  /** Makes a drain wait for `work`, which the host does not know of yet. */
-  async track<T>(work: Promise<T>): Promise<T> {
+  /** Makes `close` wait for `work`, which the host does not know of yet, and which stands for `calls` calls. */
+  async track<T>(work: Promise<T>, calls = 1): Promise<T> {
     this.#pendingCount++;
+    this.#waitingCount += calls;
     try {
       return await work;
     } finally {
       this.#pendingCount--;
+      this.#waitingCount -= calls;
     }
   }
 
   async close(pool: Closable, options: CloseOptions | undefined): Promise<void> {
-    const timeoutMs = drainTimeoutOf(options);
-    if (timeoutMs !== undefined) {
-      if (this.#stopped === undefined) await this.#waitUntilIdle(pool, timeoutMs);
+    checkOptions(options, "{ drain: false }", OPTION_NAMES);
+    const drain = options?.drain ?? undefined;
+    const timeoutMs = timeoutOf(options, drain ? Infinity : timeouts.closeMs);
+    if (drain) {
+      await this.#waitUntil(pool, timeoutMs, signal => this.#pendingCount === 0 && pool.isIdle(signal));
       return await this.#stop(pool);
     }
-    if (this.#isClosed) return;
-    this.#isClosed = true;
+    // Only the calls of `close` that were waiting report the cancelled calls.
+    if (this.#closed !== undefined) return await this.#closed.catch(ignore);
+    let count = 0;
+    if (drain === undefined && !(await this.#waitUntil(pool, timeoutMs, signal => this.#isFinished(pool, signal))))
+      count = await this.#countUnfinished(pool);
+    this.#closed ??= this.#close(pool, count, timeoutMs);
+    await this.#closed;
+  }
+
+  async #close(pool: Closable, count: number, timeoutMs: number): Promise<void> {
     try {
       const stopped = this.#stop(pool);
       if (stopped !== undefined) await stopped;
@@ -92,19 +125,52 @@ export class Shutdown {
       this.unread.close();
       pool.store().close();
     }
+    if (count === 0) return;
+    const what = `the pool "${pool.store().name}" was closed, and waited ${timeoutMs} ms in vain`;
+    const advice = "Await the calls first, or close the pool with a longer timeout, or with { drain: false }.";
+    throw new UnfinishedCallsError(count, what, advice);
   }
 
-  // Polls, so that calls need no bookkeeping while the pool is open.
-  async #waitUntilIdle(pool: Closable, timeoutMs: number): Promise<void> {
-    this.#drain ??= new AbortController();
-    const { signal } = this.#drain;
+  // Returns false after the timeout. Polls, so that calls need no bookkeeping while the pool is open.
+  async #waitUntil(
+    pool: Closable,
+    timeoutMs: number,
+    isDone: (signal: AbortSignal) => boolean | Promise<boolean>,
+  ): Promise<boolean> {
+    if (this.#stopped !== undefined) return true;
+    this.#isDraining = true;
+    const { signal } = this.#stopping;
     const poll = async () => {
-      while (!signal.aborted && !pool.store().closed) {
-        if (this.#pendingCount === 0 && (await pool.isIdle(signal))) return;
+      while (!signal.aborted && !isUnusable(pool.store(), NO_REF) && !(await isDone(signal)))
         await pause(DRAIN_POLL_MS, signal);
-      }
+      return true;
     };
-    await race(poll(), { timeoutMs, signal, onAbort: ignore });
+    return await race(poll(), { timeoutMs, onTimeout: () => false, signal, onAbort: () => true });
+  }
+
+  async #isFinished(pool: Closable, signal: AbortSignal): Promise<boolean> {
+    const { streams, abort } = this.#client;
+    // An unread generator may hold a worker or a resource that other calls need. A reader may go on to another stream.
+    if (streams.size > 0 && streams.read.length === 0) abort(streams.takePrivate().reverse());
+    return await this.#hasNoWork(pool, signal);
+  }
+
+  async #hasNoWork(pool: Closable, signal: AbortSignal): Promise<boolean> {
+    const isBusy = () => this.#pendingCount > 0 || this.#client.streams.read.length > 0;
+    if (isBusy() || (await pool.countCalls(1, signal)) > 0) return false;
+    return !isBusy() && !isDeliveringResults(pool.store());
+  }
+
+  async #countUnfinished(pool: Closable): Promise<number> {
+    const patience = new AbortController();
+    const counted = pool.countCalls(Number.MAX_SAFE_INTEGER, patience.signal);
+    // Read these with the question: a call that is sent before the answer arrives is not in the host's count.
+    const { streams, deferredCount } = this.#client;
+    const ownCount = streams.read.length + deferredCount() + this.#waitingCount;
+    await race(counted, { timeoutMs: CALL_COUNT_TIMEOUT_MS, onTimeout: () => patience.abort() });
+    const count = (await counted) + ownCount;
+    // A `map` may be waiting for its next item.
+    return count || this.#pendingCount;
   }
 
   // Whenever this waits, its timer or its wait for the server keeps the process alive.
@@ -115,32 +181,24 @@ export class Shutdown {
       this.#hasNewCalls = false;
       await pause(KEEP_ALIVE_POLL_MS, signal);
       if (this.#hasNewCalls || signal.aborted) continue;
-      isIdle = pool.store().closed || (this.#pendingCount === 0 && (await pool.isIdle(signal)));
+      isIdle = pool.store().closed || (await this.#hasNoWork(pool, signal));
     }
     this.#isHolding = false;
   };
 
   #stop(pool: Closable): void | Promise<void> {
     this.#stopping.abort();
-    this.#drain?.abort();
     this.unread.onStop();
-    this.#stopped ??= { done: pool.stop(!this.#isClosed) };
+    this.#stopped ??= { done: pool.stop() };
     return this.#stopped.done;
   }
 }
 
-/** Returns undefined if the pool closes without a drain. @throws InvalidArgumentError */
-function drainTimeoutOf(options: CloseOptions | undefined): number | undefined {
-  checkOptions(options, "{ drain: true }", OPTION_NAMES);
-  if (!isOptions(options)) return undefined;
-  const { drain = false, timeout, timeoutMs = timeout } = options;
-  if (typeof drain !== "boolean")
-    throw new InvalidArgumentError(`drain is ${showValue(drain)}`, {}, "use true or false, and timeout for a limit");
-  if (drain) return timeoutOf(options);
-  if (timeoutMs !== undefined && options.drain === undefined)
-    warnOnce(
-      "close.timeout",
-      () => "pool.close ignores the timeout without drain: true, and cancels unfinished tasks.",
-    );
-  return undefined;
+/** Whether a get has yet to return results that exist: in the store, on disk or on another node. */
+function isDeliveringResults(store: Store): boolean {
+  const exists = (ref: ObjectRef) => {
+    const origin = refsOf(store).originOf(ref);
+    return !isPending(store, ref) || (origin !== undefined && !origin.isHere);
+  };
+  return attempt(() => gateOf(store).tryNow(() => attachmentOf(store).pendingReads.isReading(exists))) === true;
 }

@@ -1,6 +1,6 @@
 import { type ObjectRef, refAt } from "../../object/ref.ts";
 import { startTimeout } from "../../runtime/time/clock.ts";
-import { pendingOf } from "../../store/access.ts";
+import { type GatedStore, pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { type RefWords, wordsOf } from "../protocol/messages.ts";
 import { ABORT_GRACE_MS } from "../timeouts.ts";
@@ -19,13 +19,13 @@ export class PendingResults {
   }
 
   /** Forgets the finished calls, and returns the results of the others. */
-  prune(store: Store): readonly RefWords[] {
+  prune(store: GatedStore): readonly RefWords[] {
     this.#results = stillPending(store, this.#results);
     return this.#results;
   }
 }
 
-function stillPending(store: Store, results: readonly RefWords[]): RefWords[] {
+function stillPending(store: GatedStore, results: readonly RefWords[]): RefWords[] {
   return store.closed ? [] : results.filter(words => pendingOf(store).isPending(refAt(words)));
 }
 

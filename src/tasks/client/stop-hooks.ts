@@ -1,9 +1,8 @@
 /** Lets task modules finish asynchronous work, such as exporting spans, before their process exits. */
 
-import { showValue } from "../../base/arguments.ts";
+import { checkFunction } from "../../base/arguments.ts";
 import { race } from "../../base/async/race.ts";
 import { WaitGroup } from "../../base/async/wait-group.ts";
-import { InvalidArgumentError } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
 import { nextTurn } from "../../runtime/time/clock.ts";
@@ -32,8 +31,7 @@ const registry = keptAcrossReloads("stopHooks", (): Registry => ({ hooks: new Se
  * ```
  */
 export function onWorkerStop(hook: () => unknown): Disposable {
-  if (typeof hook !== "function")
-    throw new InvalidArgumentError(`the stop hook is ${showValue(hook)}`, {}, "pass a function");
+  checkFunction(hook, "the stop hook");
   const entry = { run: hook };
   registry.hooks.add(entry);
   registry.onFirst?.();

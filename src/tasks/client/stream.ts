@@ -1,14 +1,18 @@
 import { FreedError, InvalidArgumentError, ObjectLostError } from "../../base/errors.ts";
 import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import { findPool } from "./current.ts";
+import { findPool, type OpenPool } from "./current.ts";
+import { type StreamUse, watchStream } from "./open-streams.ts";
 import type { Canceller } from "./signals.ts";
 
 /** A generator yields at most this many values between two points where it may pause for its reader to catch up. */
 export const MAX_GROUP_LENGTH = 16;
+
+type StreamPool = OpenPool & Canceller;
 
 /** A node in the linked list of a stream's values. A null cell ends the list. */
 export interface StreamCell {
@@ -20,7 +24,8 @@ export interface StreamCell {
 
 /**
  * The values of a generator task, as refs. They arrive while the task runs, which stays at most 32 values ahead of the
- * reader (two if they are large). A stream can be read once, by one reader.
+ * reader (two if they are large). A stream can be read once, by one reader, which may be another task or an actor. The
+ * generator is cancelled once nothing holds a copy of the stream that could still be read.
  *
  * @example
  * ```ts
@@ -34,11 +39,27 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
   /** The next cell to read. */
   #cell: ObjectRef<StreamCell | null>;
   #isBeingRead = false;
+  readonly #use: StreamUse;
 
-  /** @internal */
-  constructor(end: ObjectRef<number>, first: ObjectRef<StreamCell | null>) {
+  /** @internal `pool` is passed for the stream that `submit` returns, and not for its copies. */
+  constructor(end: ObjectRef<number>, first: ObjectRef<StreamCell | null>, pool?: StreamPool) {
     this.#end = end;
     this.#cell = first;
+    this.#use = {
+      end: weakCopyOf(end, end.home),
+      cell: weakCopyOf(first),
+      isPrivate: pool !== undefined,
+      isAwaited: false,
+      readAt: -Infinity,
+      idle: { since: now(), futile: 0 },
+    };
+    watchStream(this, this.#use);
+    if (pool !== undefined) this.#register(pool);
+  }
+
+  #register(pool: StreamPool): void {
+    this.#use.pool ??= new WeakRef(pool);
+    pool.streams.add(this.#use);
   }
 
   /**
@@ -47,6 +68,7 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
    * @example `pool.cancel(stream.done);`
    */
   get done(): ObjectRef<number> {
+    this.#use.isAwaited = true;
     return this.#end;
   }
 
@@ -59,11 +81,13 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
     if (this.#isBeingRead) throw secondReaderError();
     this.#isBeingRead = true;
     // Use the pool that the refs belong to, which may no longer be the current pool.
-    const pool = findPool(this.#end.home?.name, this.#end);
+    const pool = findPool(this.#end.home?.name, this.#end) as StreamPool;
+    this.#register(pool);
+    const use = this.#use;
     let checkpoint: ObjectRef | undefined;
-    let isDone = false;
     try {
       for (;;) {
+        use.readAt = Infinity;
         const cell = await this.#readCell(pool.store);
         if (cell === null) break;
         if (cell.gate !== undefined) {
@@ -71,19 +95,28 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
           checkpoint = cell.gate;
         }
         this.#cell = cell.next as ObjectRef<StreamCell | null>;
+        use.cell = weakCopyOf(cell.next);
+        use.readAt = now();
         yield cell.item as ObjectRef<T>;
       }
-      isDone = true;
+      pool.streams.delete(use);
+      checkpoint = undefined;
+    } catch (error) {
+      // A reader that has lost the stream to another one must not stop the generator.
+      if (error instanceof InvalidArgumentError) checkpoint = undefined;
+      throw error;
     } finally {
       this.#isBeingRead = false;
-      if (!isDone && checkpoint !== undefined) pool.resumeStream(checkpoint, false);
+      use.readAt = -Infinity;
+      use.idle = { since: now(), futile: 0 };
+      if (checkpoint !== undefined) pool.resumeStream(checkpoint, false);
     }
   }
 
   /** @internal */
   [REDUCE](): unknown[] {
     // Another process may read the stream from now on, so dropping this copy must not cancel the task.
-    unread.unregister(this);
+    this.#use.isPrivate = false;
     return [refStream, [this.#end, this.#cell]];
   }
 
@@ -92,8 +125,8 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
     const cell = this.#cell;
     try {
       const value = await store.get(cell);
-      // Free the cell once it is read. Otherwise its refs would keep the values alive, even on another node.
-      if (value !== null) store.free(cell);
+      // Free the cell, whose refs would keep the values alive, even on another node. Only one reader can do that.
+      if (value !== null && !store.free(cell)) throw secondReaderError();
       return value;
     } catch (error) {
       if (error instanceof FreedError) throw secondReaderError();
@@ -125,13 +158,4 @@ export function resumeStream(store: Store, checkpoint: ObjectRef, shouldContinue
   } catch (error) {
     if (!(error instanceof ObjectLostError || error instanceof FreedError)) throw error;
   }
-}
-
-const unread = new FinalizationRegistry(
-  ({ pool, end }: { readonly pool: WeakRef<Canceller>; readonly end: ObjectRef }) => pool.deref()?.cancel(end),
-);
-
-/** Cancels a stream's task once the stream is garbage collected. `end` is the task's result, as a non-owning ref. */
-export function cancelWhenDropped(stream: object, pool: Canceller, end: ObjectRef): void {
-  unread.register(stream, { pool: new WeakRef(pool), end }, stream);
 }

@@ -3,15 +3,14 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 import { parseDuration } from "../../base/units/duration.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { MAX_TIMER_MS } from "../../runtime/time/clock.ts";
-import { timeoutNameOf, type WaitOptions } from "../../store/wait/wait-options.ts";
+import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import type { JobOptions } from "../protocol/messages.ts";
 import { retriesOf, type SubmitOptions, type TaskSettings } from "./task.ts";
 
 /** Rounds a timeout up to whole ms. Returns undefined if it is too long for a timer. @throws InvalidArgumentError */
 export function normalizeTimeout(options: WaitOptions | undefined): number | undefined {
-  if (options?.timeout === undefined && options?.timeoutMs === undefined) return undefined;
-  const name = timeoutNameOf(options);
-  const ms = parseDuration(options[name]!, name);
+  if (options?.timeout === undefined) return undefined;
+  const ms = parseDuration(options.timeout, "timeout");
   return ms > MAX_TIMER_MS ? undefined : Math.ceil(ms);
 }
 

@@ -1,4 +1,4 @@
-import { checkInteger, checkOptionsStrict, showValue } from "../../base/arguments.ts";
+import { checkFunction, checkInteger, checkOptions, showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { type Duration, wholeMsOption } from "../../base/units/duration.ts";
@@ -35,8 +35,34 @@ const taskPool = (): TaskPool => currentPool() as TaskPool;
 /** An argument value, or a ref to it. */
 export type OrRef<T> = T | ObjectRef<T>;
 
-/** A task's arguments as `submit` accepts them: each one can be a value or a ref. */
-export type Submitted<A extends readonly unknown[]> = { [K in keyof A]: OrRef<A[K]> };
+/**
+ * `Yes` if a member of `T` is a `Kind`, and `No` otherwise. A conditional type would accept no value while `T` is a type
+ * parameter, which would break generic wrappers. An indexed type then accepts what its index signature does.
+ */
+export type IfSome<T, Kind, Yes, No> = ({ yes: Yes } & { [key: string]: No })[IsAnyOrNever<
+  Extract<T, Kind>
+> extends true
+  ? string
+  : "yes"];
+
+/** A task's arguments as `submit` accepts them: each one can be a value or a ref, and a ref arrives as its value. */
+export type Submitted<A extends readonly unknown[]> = {
+  [K in keyof A]:
+    | IfSome<
+        A[K],
+        ObjectRef,
+        | Exclude<A[K], ObjectRef>
+        | "a ref argument arrives as its value: declare the parameter as that value, or nest the ref, as in { ref }",
+        A[K]
+      >
+    | ObjectRef<A[K]>;
+};
+
+/** What a generator function returns. */
+type Yielding<T = unknown> = (Iterator<T> & Iterable<T>) | (AsyncIterator<T> & AsyncIterable<T>);
+
+/** The type of `this` for a method that cannot call a function that returns `R` if that is a generator. */
+export type NoGenerator<R, Advice> = IfSome<Awaited<R>, Yielding, Advice, unknown>;
 
 /** Detects `any` and `never`, which would otherwise match the generator branch of `Results`. */
 type IsAnyOrNever<T> = [T] extends [never] ? true : 0 extends 1 & T ? true : false;
@@ -55,6 +81,9 @@ type Repeat<T, N extends number, L extends T[] = []> = number extends N
 /** The length of a tuple type, or `number` for other types. */
 type LengthOf<V> = V extends readonly unknown[] ? V["length"] : number;
 
+/** The option `returns`, which must fit `R`. In `N & LengthOf<…>`, `N` would not be inferred from a `number`. */
+type Returns<R, N> = { returns?: N } & { returns?: LengthOf<Awaited<R>> };
+
 type RefsOf<V, N extends number> = V extends readonly unknown[]
   ? number extends V["length"]
     ? Repeat<ObjectRef<V[number]>, N>
@@ -69,7 +98,7 @@ export type Results<R, N extends number | undefined = undefined> = [N] extends [
   ? RefsOf<Awaited<R>, N>
   : IsAnyOrNever<R> extends true
     ? ObjectRef<R>
-    : [R] extends [AsyncGenerator<infer T> | Generator<infer T>]
+    : [R] extends [Yielding<infer T>]
       ? RefStream<T>
       : ObjectRef<Awaited<R>>;
 
@@ -82,8 +111,6 @@ export interface TaskOptions {
    * seconds, and is lengthened by up to half at random. Default: 100.
    */
   retryDelay?: Duration;
-  /** @deprecated Use `retryDelay`. */
-  retryDelayMs?: Duration;
   /** The task is safe to run twice, so it is retried if its worker dies. Default: false. */
   idempotent?: boolean;
   /** Decides whether to retry after an error. Runs in the worker. Default: errors are not retried. */
@@ -114,8 +141,6 @@ export interface SubmitOptions {
   pool?: TaskPool;
   /** Cancels the task this long after it starts: milliseconds, or a string like `"5s"`. Default: no timeout. */
   timeout?: Duration;
-  /** @deprecated Use `timeout`. */
-  timeoutMs?: Duration;
   /** Aborting this signal cancels the task. Default: none. */
   signal?: AbortSignal;
   /** In a cluster, runs the task on the node that holds this object. Default: the node with the most argument bytes. */
@@ -132,21 +157,25 @@ const TASK_OPTION_NAMES = new OptionNames<TaskOptions>(
   "task",
   {
     retries: 1,
-    retryDelay: "or Ms",
+    retryDelay: 1,
     priority: 1,
-    idempotent: 1,
+    idempotent: "boolean",
     retryOn: 1,
     returns: 1,
-    code: 1,
+    code: "boolean",
     cpus: 1,
     resources: 1,
   },
   { timeout: "Set it on the call: myTask.with({ timeout })." },
 );
 
-const SUBMIT_OPTION_NAMES = new OptionNames<SubmitOptions>("with", {
+/** All options of `Task.with`. `returns` is apart because it determines the type of the result. */
+export type CallOptions = SubmitOptions & Pick<TaskOptions, "returns">;
+
+const SUBMIT_OPTION_NAMES = new OptionNames<CallOptions>("with", {
+  returns: 1,
   pool: 1,
-  timeout: "or Ms",
+  timeout: 1,
   signal: 1,
   near: 1,
   priority: 1,
@@ -164,20 +193,20 @@ export interface BoundTask<A extends unknown[], R, N extends number | undefined 
 
 interface TaskWithOptions {
   readonly task: Task;
-  readonly options: SubmitOptions;
+  readonly options: CallOptions;
 }
 
 /** The key under which a result of `Task.with` holds its task and options. */
 const BINDING = Symbol.for("plasmid.boundTask");
 
 /** Unwraps the task that was passed to `method`, which needs a task with one value. @throws InvalidArgumentError */
-export function unbind(given: unknown, method: "map" | "run"): TaskWithOptions {
-  const found = (given as { [BINDING]?: TaskWithOptions } | undefined)?.[BINDING] ?? {
-    task: given as Task,
-    options: {},
-  };
+export function unbind(given: unknown, method: "map" | "run", pool: TaskPool): TaskWithOptions {
+  const bound = (given as { [BINDING]?: TaskWithOptions } | undefined)?.[BINDING];
+  const found: TaskWithOptions = bound ?? { task: given as Task, options: {} };
   if (typeof found.task?.run !== "function")
     throw new InvalidArgumentError(`${method} needs a task, but got ${showValue(given)}`, {}, "define one with task()");
+  if ((found.options.pool ?? pool) !== pool)
+    throw new InvalidArgumentError(`"${found.task.name}" is bound to another pool`, {}, `call that pool's ${method}`);
   if (!isGenerator(found.task.run)) return found;
   const advice = `submit it${method === "map" ? " for each item" : ""}, or return an array`;
   throw new InvalidArgumentError(`${method} cannot run the generator "${found.task.name}"`, {}, advice);
@@ -255,17 +284,18 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
   }
 
   /**
-   * Binds call options to the task.
+   * Binds call options to the task. `returns` overrides `TaskOptions.returns`.
    *
-   * @throws InvalidArgumentError if `options` is not an object or `pool` is not a pool.
+   * @throws InvalidArgumentError if `options` is not an object, `pool` is not a pool, or `returns` is invalid.
    * @example
    * ```ts
    * await pool.get(slow.with({ timeout: 10 }).submit(60_000)); // throws a TaskCancelledError
    * ```
    */
-  with(options: SubmitOptions): BoundTask<A, R, N> {
+  with<M extends number | undefined = N>(options: SubmitOptions & Returns<R, M>): BoundTask<A, R, NoInfer<M>> {
     options ??= {};
-    checkOptionsStrict(options, "{ timeout: 5000 }", SUBMIT_OPTION_NAMES);
+    checkOptions(options, "{ timeout: 5000 }", SUBMIT_OPTION_NAMES);
+    checkReturns(options, this.name, this.run);
     if (options.pool !== undefined && typeof options.pool?.submit !== "function")
       throw new InvalidArgumentError(
         `pool is ${showValue(options.pool)}`,
@@ -274,9 +304,9 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
       );
     const self = this as unknown as Task;
     const pool = () => options.pool ?? taskPool();
-    const bound: BoundTask<A, R, N> & { [BINDING]: TaskWithOptions } = {
-      submit: (...args) => pool().submit(self, args, options) as Results<R, N>,
-      submitAsync: async (...args) => (await pool().submitAsync(self, args, options)) as Results<R, N>,
+    const bound: BoundTask<A, R, M> & { [BINDING]: TaskWithOptions } = {
+      submit: (...args) => pool().submit(self, args, options) as Results<R, M>,
+      submitAsync: async (...args) => (await pool().submitAsync(self, args, options)) as Results<R, M>,
       [BINDING]: { task: self, options },
     };
     return bound;
@@ -315,7 +345,7 @@ export function task<A extends unknown[], R, N extends number | undefined = unde
   meta: ImportMeta | { readonly filename: string } | { readonly url: string },
   name: string,
   run: (...args: A) => R,
-  options?: TaskOptions & { returns?: N & LengthOf<Awaited<R>> },
+  options?: TaskOptions & Returns<R, N>,
 ): Task<A, R, N>;
 export function task(meta: ModuleMeta, name: string, run: (...args: never[]) => unknown, options: TaskOptions = {}) {
   const usage = 'write task(import.meta, "name", function)';
@@ -329,21 +359,11 @@ export function task(meta: ModuleMeta, name: string, run: (...args: never[]) => 
   if (typeof name !== "string" || name === "" || typeof run !== "function")
     throw new InvalidArgumentError("a task needs a name and a function", {}, usage);
   options ??= {};
-  checkOptionsStrict(options, "{ retries: 3 }", TASK_OPTION_NAMES);
-  if (options.retryOn !== undefined && typeof options.retryOn !== "function")
-    throw new InvalidArgumentError(`retryOn is ${showValue(options.retryOn)}`, {}, "pass a function");
-  if (options.returns !== undefined && isGenerator(run))
-    throw new InvalidArgumentError(`generator "${name}" cannot use returns`, {}, "omit it, or return an array");
-  for (const [option, min] of [
-    ["retries", 0],
-    ["returns", 1],
-    ["cpus", 0],
-  ] as const) {
-    const value = options[option];
-    if (value !== undefined) checkInteger(value, option, min);
-  }
-  if ((options.returns ?? 0) > MAX_RESULTS)
-    throw new InvalidArgumentError(`returns is ${options.returns}`, {}, `use at most ${MAX_RESULTS}`);
+  checkOptions(options, "{ retries: 3 }", TASK_OPTION_NAMES);
+  if (options.retryOn !== undefined) checkFunction(options.retryOn, "retryOn");
+  checkReturns(options, name, run);
+  if (options.retries !== undefined) checkInteger(options.retries, "retries", 0);
+  if (options.cpus !== undefined) checkInteger(options.cpus, "cpus", 0);
   const retryDelayMs = wholeMsOption(options, "retryDelay", 0);
   const settings = retryDelayMs === undefined ? (options as TaskSettings) : { ...options, retryDelayMs };
   const create = (identity: Identity) => new Task(module, identity, run, settings);
@@ -357,6 +377,14 @@ export function task(meta: ModuleMeta, name: string, run: (...args: never[]) => 
   if (definedThisTurn.size === 0) startTimeout(() => definedThisTurn.clear(), 0);
   definedThisTurn.set(key, run);
   return definedTasks.add(meta, name, run, create);
+}
+
+function checkReturns({ returns }: Pick<TaskOptions, "returns">, name: string, run: unknown): void {
+  if (returns === undefined) return;
+  if (isGenerator(run))
+    throw new InvalidArgumentError(`generator "${name}" cannot use returns`, {}, "omit it, or return an array");
+  checkInteger(returns, "returns", 1);
+  if (returns > MAX_RESULTS) throw new InvalidArgumentError(`returns is ${returns}`, {}, `use at most ${MAX_RESULTS}`);
 }
 
 const DEFAULT_RETRIES = 3;

@@ -4,13 +4,13 @@
  */
 
 import { attempt } from "../../base/attempt.ts";
-import { isStoredError } from "../../codec/wire/errors.ts";
+import type { WarningCode } from "../../base/warnings.ts";
 import { beforeCollecting } from "../../gc/thread.ts";
 import { type ObjectRef, type RefWatcher, weakCopyOf } from "../../object/ref.ts";
 import { now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
-import { gateOf, inspectorOf, refsOf, storeOfRef } from "../../store/access.ts";
+import { gateOf, refsOf, storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import { isPending } from "../protocol/arguments.ts";
+import { errorIn, isPending } from "../protocol/arguments.ts";
 import type { TaskError } from "../protocol/errors.ts";
 import { errorTextOf, failureOf, requestedErrors } from "../protocol/failure.ts";
 import { UNREAD_POLL_MS, UNREAD_POLL_MS_PER_RESULT } from "../timeouts.ts";
@@ -19,8 +19,6 @@ import { UNREAD_POLL_MS, UNREAD_POLL_MS_PER_RESULT } from "../timeouts.ts";
 const MAX_WARNINGS = 100;
 /** A busy application may never let the timer fire, so calls also check whether a poll is due. */
 const CALLS_PER_CLOCK_READ = 1024;
-/** Bytes read to detect a failure. An encoded failure is longer than this, and has `failedTask` in this prefix. */
-const HEAD_BYTES = 64;
 
 const weaken = (ref: ObjectRef) => weakCopyOf(ref, ref.home);
 
@@ -59,17 +57,13 @@ class Watch implements RefWatcher {
   #check(store: Store, ref: ObjectRef): undefined {
     // A large result of another node stays pending here, and must not be retained forever.
     if (isPending(store, ref) && (refsOf(store).originOf(ref)?.isHere ?? true)) return;
-    const hasFailed = !store.closed && inspectorOf(store).headOf(ref, HEAD_BYTES).includes("failedTask");
+    const error = errorIn(store, weaken(ref));
     this.result = undefined;
-    try {
-      if (hasFailed) store.peek(weaken(ref));
-    } catch (error) {
-      if (!isStoredError(error) || requestedErrors.has(error as Error)) return;
-      const { task = "", name, message } = error as Partial<TaskError>;
-      const { stack } = errorTextOf(failureOf(error, { task, pid: 0 }));
-      this.failure = { task, message: `${name}: ${message}`, stack };
-      this.result = weaken(ref);
-    }
+    if (error === undefined || requestedErrors.has(error as Error)) return;
+    const { task = "", name, message } = error as Partial<TaskError>;
+    const { stack } = errorTextOf(failureOf(error, { task, pid: 0 }));
+    this.failure = { task, message: `${name}: ${message}`, stack };
+    this.result = weaken(ref);
   }
 
   /** Whether all refs to the results were dropped. A result is freed with its last ref, so this checks the store. */
@@ -157,8 +151,9 @@ export class UnreadFailures {
     const warning = new Error(`Nothing read the result of a call that failed. ${message}`);
     const advice = "Read the result, or catch the error in the task. Further failures of this task are not reported.";
     const detail = stack === null ? advice : `${stack}\n${advice}`;
-    // `emitWarning` waits for the next tick, which never comes at exit.
-    process.emit("warning", Object.assign(warning, { name: "PlasmidWarning", code: "PLASMID_UNREAD_FAILURE", detail }));
+    const code: WarningCode = "PLASMID_UNREAD_FAILURE";
+    // `warn` waits for the next tick, which never comes at exit.
+    process.emit("warning", Object.assign(warning, { name: "PlasmidWarning", code, detail }));
   }
 }
 

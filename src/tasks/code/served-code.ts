@@ -80,8 +80,8 @@ export class ServedCode {
     return attempt(() => this.admit(module).version);
   }
 
-  /** Searches for another node's module, under any path. `view` selects the part of a version that is compared. */
-  find(module: string, version: string, view = (own: string) => own): LocalCode | undefined {
+  /** Searches for another node's module, under any path. */
+  find(module: string, version: string): LocalCode | undefined {
     this.#update();
     const key = `${module}\0${version}`;
     const known = this.#checked.get(key);
@@ -89,7 +89,7 @@ export class ServedCode {
     this.#followLinks();
     for (const local of this.rules.candidatesFor(module)) {
       const own = this.#check(local).version;
-      if (own === "" || view(own) !== version) continue;
+      if (own === "" || own !== version) continue;
       const code = localCode(module, local, own);
       this.#remember(key, code);
       return code;

@@ -4,9 +4,11 @@
  */
 
 import { closeSync, fstatSync, openSync, readFileSync, readSync, statSync } from "node:fs";
+import { warnOnce } from "../../base/warnings.ts";
 import { type Graph, scanGraph } from "../../runtime/modules/module-graph.ts";
 import { parseBunFlags } from "../../runtime/process/bun-flags.ts";
 import { sha256 } from "../../runtime/values/hash.ts";
+import { randomUuid } from "../../runtime/values/random.ts";
 import { EMBEDDED_ROOT, ownBundle } from "../process/bundle.ts";
 import type { ClientExecutable } from "../protocol/messages.ts";
 import { MODULE_SCAN_TIMEOUT_MS } from "../timeouts.ts";
@@ -21,16 +23,11 @@ export function versionOf(module: string): string {
   return module.startsWith(EMBEDDED_ROOT) ? "" : graphOf(module).version;
 }
 
-/** The part of a version that release 0.3 computes and compares. It covers only relative imports. */
-export function relativeHashOf(version: string): string {
-  return version.split(".")[0]!;
-}
-
 /** Returns a module's cached graph. Rescans if a file has changed or, with `isThorough`, if an import was missing. */
 export function graphOf(module: string, isThorough = false): Graph {
   return cachedGraph(module, isThorough, () => {
     const graph = scanGraph(module, false, stampOf);
-    return graph.isComplete ? graph : (scanInNewProcess(module) ?? graph);
+    return graph.isComplete ? graph : (scanInNewProcess(module) ?? withUniqueVersion(module, graph));
   });
 }
 
@@ -73,10 +70,14 @@ function scanInNewProcess(module: string): Graph | undefined {
       timeout: MODULE_SCAN_TIMEOUT_MS,
       maxBuffer: MAX_SCAN_BYTES,
     });
-  if (status === 0) return JSON.parse(stdout.toString());
+  return status === 0 ? JSON.parse(stdout.toString()) : undefined;
+}
+
+/** Code that could not be read completely must not pass for the same as any other, on a worker or another node. */
+function withUniqueVersion(module: string, graph: Graph): Graph {
   const what = `The imports of ${module} cannot be resolved, because a process for that failed`;
-  process.emitWarning(`${what}. For now, only its relative imports are checked for edits.`, "PlasmidWarning");
-  return undefined;
+  warnOnce("PLASMID_IMPORTS_NOT_SCANNED", `${what}. Until that works, each new client replaces the workers.`);
+  return { ...graph, version: `${graph.version}.${sha256(randomUuid())}` };
 }
 
 // Hashes only the embedded program if possible. The rest is Bun itself, which is large and depends on the platform.

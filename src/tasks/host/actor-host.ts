@@ -1,18 +1,18 @@
-import { race } from "../../base/async/race.ts";
-import { WaitGroup } from "../../base/async/wait-group.ts";
+import { pause, race } from "../../base/async/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
+import { warn } from "../../base/warnings.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
-import { now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
+import { now, sleep, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { random } from "../../runtime/values/random.ts";
 import { type GatedStore, gateOf, pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { Child } from "../process/child.ts";
 import { workerVersionError } from "../process/worker-version.ts";
-import { freeArguments, isPending } from "../protocol/arguments.ts";
+import { errorIn, freeArguments, isPending } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
-import { ActorDiedError, WorkerDiedError } from "../protocol/errors.ts";
-import { Failure, failureOf, requestedErrors } from "../protocol/failure.ts";
+import { ActorDiedError, TaskCancelledError, TaskError, WorkerDiedError } from "../protocol/errors.ts";
+import { type ErrorText, errorTextOf, Failure, failureOf, requestedErrors } from "../protocol/failure.ts";
 import {
   type ActorDetails,
   type ActorInfo,
@@ -28,7 +28,7 @@ import type { ActorCommand, ActorJob, ActorPlacement, MethodCall, TaskCall } fro
 import type { Scheduler } from "../scheduler/scheduler.ts";
 import { ActorState } from "../state-machine/actor.ts";
 import { isFinal, type Job } from "../state-machine/job.ts";
-import { ACTOR_STOP_GRACE_MS, REMOTE_ACTOR_STOP_MS } from "../timeouts.ts";
+import { ACTOR_STOP_GRACE_MS, DRAIN_POLL_MS, REMOTE_ACTOR_STOP_MS } from "../timeouts.ts";
 import { ActorProcess, type ActorProcesses, type ProcessEvents } from "./actor-process.ts";
 import { ActorQueue, type Call } from "./actor-queue.ts";
 import type { Client } from "./clients.ts";
@@ -58,6 +58,7 @@ export interface ActorServices {
   /** Passes a command to the node that has been granted the job. */
   command(job: Job, command: ActorCommand): void;
   nameOf(node: string): string;
+  hasEnded(client: number): boolean;
   awaitedBy(job: Job): string | undefined;
   log(event: string, details: Record<string, unknown>): void;
   onFinished(call: MethodCall): void;
@@ -104,19 +105,17 @@ export class ActorHost {
   hasExited = false;
   /** Resolves when the constructor has first returned. @throws (rejects) TaskError, ActorDiedError */
   readonly constructed: Promise<void>;
+  /** Undefined until the actor has been constructed for the first time. */
+  traits: ActorTraits | undefined;
   readonly #services: ActorServices;
   readonly #state: ActorState<Call>;
   readonly #constructed = Promise.withResolvers<void>();
-  /** Counts the calls that `pause` and `dispose` wait for. */
-  readonly #draining = new WaitGroup();
   #process: ActorProcess | undefined;
   /** The job of a placed actor. It outlasts restarts of the process, so that nothing else takes its resources. */
   #job: Job | undefined;
   /** Resolves when the end of that job has been handled. */
   #jobEnded: Promise<void> | undefined;
   #restartTimer: Timeout | undefined;
-  /** Undefined until the actor has been constructed for the first time. */
-  #traits: ActorTraits | undefined;
   /** See `ActorDetails`. */
   #version: string | undefined;
   /** The process and the name of the node of the last instance. */
@@ -135,6 +134,8 @@ export class ActorHost {
   #isStopping = false;
   /** Whether the actor's creator has exited. Pending calls then don't keep it alive, as they may never finish. */
   isAbandoned = false;
+  /** Set if the dispose method of an instance on this node has thrown, or has not returned. */
+  disposalError: TaskError | undefined;
 
   constructor(services: ActorServices, number: number, settings: ActorSettings, owner: number) {
     this.#services = services;
@@ -143,7 +144,7 @@ export class ActorHost {
     this.settings = settings;
     this.owner = owner;
     this.#job = settings.guest?.job;
-    if (settings.isRestart) this.#traits = {};
+    if (settings.isRestart) this.traits = { hasWith: false };
     this.#state = new ActorState(settings, settings.usedRestarts);
     this.queue = new ActorQueue(services.store, settings.type, this.#state, {
       send: calls => this.#send(calls),
@@ -161,17 +162,8 @@ export class ActorHost {
     return this.#state.calls.size;
   }
 
-  /** See `ActorId`. */
-  get hasWith(): boolean {
-    return this.#traits?.hasWith === true;
-  }
-
-  get members(): ActorTraits["members"] {
-    return this.#traits?.members;
-  }
-
   get isStarting(): boolean {
-    return this.#traits === undefined;
+    return this.traits === undefined;
   }
 
   /** Whether its calls run, or will run, in this thread. */
@@ -187,7 +179,7 @@ export class ActorHost {
       type: withoutFingerprints(type),
       module,
       isStarting: this.isStarting,
-      ...(version !== undefined && { fullVersion: version, version: versions().relativeHashOf(version) }),
+      ...(version !== undefined && { version }),
       isOutdated: version !== undefined && this.#versionOf(code?.rules.successorOf(module, true) ?? module) !== version,
     };
   }
@@ -241,6 +233,7 @@ export class ActorHost {
   cancel(store: Store, result: ObjectRef): boolean {
     const call = this.queue.find(result);
     if (call === undefined) return false;
+    if (!call.isCancelled) this.#recordTimeout(store, call);
     this.queue.cancel(store, call);
     if (call.state !== "sent") return true;
     if (this.#process === undefined) this.#command({ cancel: call.number });
@@ -267,6 +260,16 @@ export class ActorHost {
     await this.#drain(timeoutMs);
   }
 
+  /** Waits until the calls have finished, also across restarts, or until `signal`. Returns the number left after `waitMs`. */
+  async finishCalls(waitMs: number, signal: AbortSignal): Promise<number> {
+    const deadline = now() + waitMs;
+    while (!signal.aborted && this.queue.wantedCalls().some(() => true)) {
+      if (now() >= deadline) return this.queue.wantedCalls().toArray().length;
+      await pause(DRAIN_POLL_MS, signal);
+    }
+    return 0;
+  }
+
   /** Gives pending calls a grace period, and disposes of the actor. Failed calls report `why`. Call `exit` next. */
   async dispose(why?: string, graceMs = ACTOR_STOP_GRACE_MS): Promise<void> {
     if (why !== undefined) this.#exit = { why, mayRestart: false };
@@ -278,7 +281,9 @@ export class ActorHost {
     await Promise.all([drained, race(this.#process?.constructing, { timeoutMs: ACTOR_STOP_GRACE_MS })]);
     await this.pause(0);
     for (const call of this.#state.calls.values()) call.isAborted = true;
-    await this.#process?.dispose();
+    const failure = await this.#process?.dispose();
+    const task = withoutFingerprints(this.settings.type);
+    if (failure !== undefined) this.disposalError = new TaskError(failure, { task, pid: this.#pid, node: this.#node });
   }
 
   /** Stops the actor's process, and ends the remaining calls. */
@@ -310,15 +315,9 @@ export class ActorHost {
   }
 
   async #drain(timeoutMs: number): Promise<void> {
-    const hasInstance = this.#process !== undefined || this.#state.target !== undefined;
-    this.#draining.set(hasInstance ? 1 : 0);
-    this.#checkDrained();
-    await this.#draining.wait(timeoutMs);
-  }
-
-  #checkDrained(): void {
-    if (this.#draining.count > 0 && (this.#isPaused ? !this.#state.isBusy : this.callCount === 0))
-      this.#draining.set(0);
+    const hasInstance = () => this.#process !== undefined || this.#state.target !== undefined;
+    const isBusy = () => hasInstance() && (this.#isPaused ? this.#state.isBusy : this.callCount > 0);
+    for (const deadline = now() + timeoutMs; isBusy() && now() < deadline; ) await sleep(DRAIN_POLL_MS);
   }
 
   #versionOf(module: string): string {
@@ -357,6 +356,7 @@ export class ActorHost {
         resources: { ...this.#job?.call.sharedUnits, ...this.#job?.units },
       },
       reportsAtOnce: guest !== undefined,
+      reportsErrors: this.#services.scheduler.history.journal !== undefined,
     };
     this.#process = new ActorProcess(store, workers, message, this.#processEvents);
     this.#pid = this.#process.child.pid;
@@ -379,8 +379,8 @@ export class ActorHost {
         const call = this.#state.calls.get(number);
         if (call?.state === "sent") this.queue.finish(call, time);
       }
-      this.#checkDrained();
     },
+    onThrew: ({ threw, error, durationMs }) => this.#record(threw, error, durationMs),
     onRequest: (message, from) => this.#services.onRequest(message, from, this),
     onExit: store => {
       const time = now();
@@ -399,9 +399,9 @@ export class ActorHost {
     if (this.#lossReason !== undefined) this.#log("actor restarted");
     this.#lossReason = undefined;
     this.#isRunning = true;
-    this.#traits = traits;
+    this.traits = traits;
     this.#hasWarned = false;
-    const { hasWith, members } = this;
+    const { hasWith, members } = traits;
     this.settings.guest?.onStatus({ pid: this.#pid, restarts: this.#state.restarts, hasWith, members });
     this.#constructed.resolve();
     if (this.#isPaused || this.#process?.child.hasEnded) return;
@@ -424,6 +424,19 @@ export class ActorHost {
 
   #noteFailure(error: unknown): void {
     this.#startFailure = failureOf(error, { task: this.settings.type, pid: 0 });
+    this.#record(this.settings.type, errorTextOf(this.#startFailure));
+  }
+
+  #record(task: string, error: ErrorText, durationMs: number | null = null): void {
+    const { scheduler } = this.#services;
+    scheduler.history.journal?.onActorFailure({ id: scheduler.nextNumber(), task, pid: this.#pid, durationMs, error });
+  }
+
+  // The caller enforces a timeout, and stores its error before it cancels the call.
+  #recordTimeout(store: Store, { request }: Call): void {
+    const error = this.#services.scheduler.history.journal && errorIn(store, request.result);
+    if (!(error instanceof TaskCancelledError) || requestedErrors.has(error)) return;
+    this.#record(`${this.settings.type}.${request.method}`, { message: error.message, stack: null });
   }
 
   // No instance exists, because neither a process nor a node could be found for it.
@@ -443,7 +456,6 @@ export class ActorHost {
     if (!this.#isStopping) this.#noteLoss(`actor ${event}`, exit.why, willRestart);
     for (const call of this.#state.close(how)) this.#fail(call, this.#isStopping ? this.exitReason : exit);
     for (const call of this.#state.calls.values()) if (call.isCancelled) this.queue.drop(call);
-    this.#draining.set(0);
     // An actor that is leaving its node restarts on the next one.
     if (this.#isStopping || (this.#isPaused && willRestart)) return;
     if (!willRestart) {
@@ -454,7 +466,7 @@ export class ActorHost {
     // With many restarts left, callers would otherwise wait for a long time without learning why.
     if (hasFailedToStart && !this.#hasWarned) {
       const what = `Actor "${this.settings.type}" failed to restart, and will be tried again: ${exit.why}`;
-      process.emitWarning(withoutFingerprints(what), "PlasmidWarning");
+      warn("PLASMID_RESTART_FAILED", withoutFingerprints(what));
       this.#hasWarned = true;
     }
     this.#restartTimer = startTimeout(() => this.start(), this.#state.restart(now(), random()));
@@ -463,7 +475,9 @@ export class ActorHost {
 
   #fail(call: Call, exit: ActorExit): void {
     const ended = { ...exit, pid: this.#pid, node: this.#node };
-    this.queue.fail(call, actorGone(`${this.settings.type}.${call.request.method}`, ended));
+    const failure = actorGone(`${this.settings.type}.${call.request.method}`, ended);
+    if (!exit.isRequested) this.#record(failure.data.task, errorTextOf(failure));
+    this.queue.fail(call, failure);
   }
 
   #send(calls: readonly Call[]): void {
@@ -510,7 +524,6 @@ export class ActorHost {
         if (call?.state !== "sent") return;
         collect(call.request);
         this.queue.finish(call, now());
-        this.#checkDrained();
       },
     };
     const source = { module: this.#currentModule(module), task: type, ...(file !== undefined && { file }) };

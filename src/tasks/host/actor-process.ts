@@ -1,8 +1,9 @@
 import { race } from "../../base/async/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
+import { warn } from "../../base/warnings.ts";
 import { isInProcess } from "../../native/backend.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { dispatcher, ignore } from "../../rpc/dispatch.ts";
+import { dispatcher } from "../../rpc/dispatch.ts";
 import { gateOf, pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServedCode } from "../code/served-code.ts";
@@ -29,6 +30,7 @@ export interface ProcessEvents {
   /** Precedes `onExit`, unless the process has died in its constructor. */
   onConstructed(outcome: { readonly value: ActorTraits } | { readonly error: unknown }): void;
   onCalled(calls: readonly number[]): void;
+  onThrew(report: WorkerReports["threw"]): void;
   onRequest(message: FromClient, from: Client): void;
   /** Runs in the store's gate, and so is repeated if the lock is stuck. */
   onExit(store: Store): void;
@@ -41,11 +43,10 @@ export class ActorProcess {
   readonly constructing: Promise<void>;
   readonly #type: string;
   readonly #events: ProcessEvents;
-  readonly #onEarlierRelease: (() => void) | undefined;
   /** A pending object that the process fulfils when the constructor returns, or rejects if it throws. */
   #made: ObjectRef | undefined;
   readonly #exit = new AbortController();
-  readonly #disposed = Promise.withResolvers<void>();
+  readonly #disposed = Promise.withResolvers<string | undefined>();
   #isDisposable = false;
 
   constructor(store: Store, workers: ActorProcesses, message: Omit<ActorMessage, "made">, events: ProcessEvents) {
@@ -54,20 +55,21 @@ export class ActorProcess {
     const made = pendingOf(store).promise();
     this.#type = message.type;
     this.#events = events;
-    this.#onEarlierRelease = workers.onEarlierRelease;
     this.#made = made;
     const onMessage = (message: FromWorker) => this.#receive(message);
     const onExit = () => {
       this.#exit.abort();
       gate.run(store => {
         if (store.closed) return;
-        this.#readTraits(store);
+        const error = this.child instanceof Child && this.child.versionError;
+        if (error) events.onConstructed({ error });
+        else this.#readTraits(store);
         events.onExit(store);
       });
     };
     this.child = isInProcess()
       ? new InlineActor(inlineStore!, onMessage, onExit)
-      : new Child(program, { onOutput, directory: open.directory }).open(open, onMessage, onExit);
+      : new Child(program, onOutput).open(open, onMessage, onExit);
     if (keepAlive === false && this.child instanceof Child) this.child.unref();
     this.child.send({ actor: { ...message, made: wordsOf(made) } });
     const { signal } = this.#exit;
@@ -77,15 +79,24 @@ export class ActorProcess {
       .catch(error => void (signal.aborted || events.onConstructed({ error })));
   }
 
-  /** Runs the actor's dispose method, if it has one. */
-  async dispose(): Promise<void> {
-    if (!this.#isDisposable || this.child.hasEnded) return;
+  /** Runs the actor's dispose method, if it has one. Returns a message if that has failed. */
+  async dispose(): Promise<string | undefined> {
+    if (!this.#isDisposable || this.child.hasEnded) return undefined;
     const timeoutMs = timeouts.actorDisposeMs;
-    const what = `Actor "${withoutFingerprints(this.#type)}" was stopped by force`;
-    const onTimeout = () =>
-      process.emitWarning(`${what}: its dispose method did not finish within ${timeoutMs} ms.`, "PlasmidWarning");
+    const failed = (how: string) =>
+      `Actor "${withoutFingerprints(this.#type)}" has stopped, but its dispose method ${how}.`;
+    const onTimeout = () => {
+      const text = failed(`did not finish within ${timeoutMs} ms`);
+      warn("PLASMID_BACKGROUND_FAILURE", text);
+      return text;
+    };
+    const onAbort = () => failed("did not finish before its process exited");
+    const disposed = this.#disposed.promise.then(thrown => thrown && failed(`threw ${thrown}`));
     this.child.send({ dispose: true });
-    await race(this.#disposed.promise, { timeoutMs, onTimeout, signal: this.#exit.signal, onAbort: ignore });
+    const failure = await race(disposed, { timeoutMs, onTimeout, signal: this.#exit.signal, onAbort });
+    // The method has had its time.
+    if (this.child instanceof Child) this.child.state.delayExit(-timeoutMs);
+    return failure;
   }
 
   #readTraits(store: Store): void {
@@ -93,24 +104,17 @@ export class ActorProcess {
     if (outcome === undefined) return;
     this.#made = undefined;
     this.#isDisposable = "value" in outcome && outcome.value.isDisposable === true;
+    if (this.#isDisposable && this.child instanceof Child) this.child.state.delayExit(timeouts.actorDisposeMs);
     this.#events.onConstructed(outcome);
   }
 
-  readonly #receive = dispatcher<WorkerReports, [], FromClient>(
+  readonly #receive = dispatcher<Pick<WorkerReports, "called" | "threw" | "disposed">, [], FromWorker>(
     {
       called: ({ called }) => this.#events.onCalled(called),
-      disposed: () => this.#disposed.resolve(),
-      ready: ({ sharesIds }) => void (sharesIds || this.#onEarlierRelease?.()),
-      isBlocked: ignore,
-      blocked: ignore,
-      isFull: ignore,
-      done: ignore,
-      retry: ignore,
-      answered: ignore,
-      retire: ignore,
-      hasStopHooks: ignore,
-      stale: ignore,
+      threw: report => this.#events.onThrew(report),
+      disposed: ({ thrown }) => this.#disposed.resolve(thrown),
     },
-    request => this.#events.onRequest(request, this.child),
+    // The host ignores the reports that only matter for workers.
+    request => this.#events.onRequest(request as FromClient, this.child),
   );
 }

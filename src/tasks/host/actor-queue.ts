@@ -146,6 +146,16 @@ export class ActorQueue {
       getOrInsertComputed(this.#subtasks, number!, () => new PendingResults()).add(store, result);
   }
 
+  /** The results of the unfinished tasks that the actor has submitted. */
+  subtasks(): ObjectRef[] {
+    return this.#allSubtasks.prune(this.#store).map(words => refAt(words));
+  }
+
+  /** The unfinished calls, except those that were cancelled, or whose caller was. */
+  wantedCalls(): IteratorObject<Call> {
+    return this.state.calls.values().filter(call => !call.isCancelled && !call.request.origin?.isInterrupted());
+  }
+
   /** Lets the subtasks of a finished call keep running, because the call may have returned their refs. */
   keepSubtasks(number: number): void {
     if (this.#subtasks.size > 0) this.#subtasks.delete(number);

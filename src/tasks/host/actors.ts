@@ -8,11 +8,9 @@ import { random } from "../../runtime/values/random.ts";
 import { type GatedStore, gateOf, inspectorOf, maintenanceOf, refsOf } from "../../store/access.ts";
 import type { Holder } from "../../store/admin/holders.ts";
 import type { Store } from "../../store/store.ts";
-import type { FoundActor } from "../client/actor.ts";
-import { workerVersionError } from "../process/worker-version.ts";
 import { freeArguments, isPending } from "../protocol/arguments.ts";
 import { nameTakenError, rejectResults } from "../protocol/failure.ts";
-import type { ActorId, ActorInfo, ActorRules } from "../protocol/messages.ts";
+import type { ActorId, ActorInfo, ActorRules, FoundActor } from "../protocol/messages.ts";
 import type { MethodCall } from "../protocol/task-call.ts";
 import { UNREACHABLE_ACTOR_POLL_MS } from "../timeouts.ts";
 import {
@@ -42,7 +40,7 @@ export interface ActorReport extends ActorInfo, ActorCondition {
 /** An actor that ends with its node, unless it moves during a drain. */
 export interface EndingActor extends Pick<ActorReport, "id" | "type" | "isDetached"> {
   readonly name?: string | undefined;
-  /** Set once it has left this node. "unconfirmed": its owner is unreachable, or too old to say where it is. */
+  /** Set once it has left this node. "unconfirmed": its owner is unreachable. */
   readonly state?: ActorCondition["state"] | "unconfirmed";
 }
 
@@ -82,7 +80,11 @@ export interface OtherNodes {
 /** An actor that is stopping. It holds its name until then, so that it never overlaps with its successor. */
 interface Ending {
   readonly name: string | undefined;
-  readonly disposed: Promise<void>;
+  readonly host: ActorHost;
+  /** Ends the wait for its calls. */
+  hurry(why?: string, graceMs?: number): void;
+  /** Resolves to the number of calls that did not finish in time. */
+  readonly disposed: Promise<number>;
   readonly ended: Promise<void>;
 }
 
@@ -91,8 +93,8 @@ export class Actors {
   readonly #store: GatedStore;
   readonly #services: ActorServices;
   readonly #entries = new Map<number, Entry>();
-  /** Names that new actors are waiting for or reserving cluster-wide, with the client that creates each actor. */
-  readonly #reservations = new Map<string, { readonly owner: number | undefined; isAbandoned: boolean }>();
+  /** Names that new actors are waiting for or reserving cluster-wide. */
+  readonly #reservations = new Set<string>();
   /** The most recently stopped actors. */
   readonly #ended = new Map<number, EndedActor>();
   /** By actor number. The store must stay open until these actors have stopped. */
@@ -110,7 +112,12 @@ export class Actors {
   }
 
   get(number: number): ActorHost | undefined {
-    return this.#entries.get(number)?.host;
+    return (this.#entries.get(number) ?? this.#ending.get(number))?.host;
+  }
+
+  /** Includes the actors that take no more calls, but may be finishing theirs. */
+  get #hosts(): ActorHost[] {
+    return [...this.#entries.values(), ...this.#ending.values()].map(({ host }) => host);
   }
 
   withId(id: string): ActorHost | undefined {
@@ -121,8 +128,18 @@ export class Actors {
     return [...this.#entries.values()].map(({ host, owner }) => ({ ...host.report, isDetached: owner === undefined }));
   }
 
-  get hasCalls(): boolean {
-    return this.#entries.values().some(({ host }) => host.callCount > 0);
+  /** See `TaskHost.countCalls`. */
+  countCalls(owner: number | undefined, max: number, isAll: boolean): number {
+    const calls = this.#hosts
+      .values()
+      .flatMap(({ queue }) => (isAll ? queue.state.calls.values() : queue.wantedCalls()));
+    const own = calls.filter(({ request }) => owner === undefined || request.owner === owner);
+    return own.take(max).reduce(count => count + 1, 0);
+  }
+
+  /** The results of the unfinished tasks that the actors of this client have submitted. */
+  subtasksOf(owner: number): ObjectRef[] {
+    return this.#hosts.flatMap(host => (host.owner === owner ? host.queue.subtasks() : []));
   }
 
   /** Whether only its handles keep some placed actor alive. They may be garbage. */
@@ -140,8 +157,6 @@ export class Actors {
     if (detached && name === undefined) throw this.#invalid("a detached actor needs a name", "set the name option");
     if (this.#isClosed) throw this.#invalid("the pool is closing", "create actors before closing it");
     if (name !== undefined && this.#isUsed(name)) throw nameTakenError(name, this.#store.name);
-    const versionError = workerVersionError(this.#services.workers.program);
-    if (versionError !== undefined) throw versionError;
     const creator = detached ? undefined : owner;
     let host: ActorHost;
     let token: ObjectRef | undefined;
@@ -184,12 +199,11 @@ export class Actors {
   }
 
   async #reserve(name: string, owner: number | undefined): Promise<void> {
-    const reservation = { owner, isAbandoned: false };
-    this.#reservations.set(name, reservation);
+    this.#reservations.add(name);
     await this.#endingOf(name);
     if ((await this.others?.reserveName(name)) === false) throw nameTakenError(name, this.#store.name);
-    if (reservation.isAbandoned)
-      throw this.#invalid("the actor's creator has exited or its pool has closed", "create it again");
+    if (this.#isClosed || this.#services.hasEnded(owner ?? 0))
+      throw this.#invalid("the actor's creator has exited or its pool has closed", "set detached, or pass no name");
   }
 
   #isUsed(name: string): boolean {
@@ -228,12 +242,12 @@ export class Actors {
 
   /** Cancels the call with this result. Returns false if no actor has it. */
   cancel(store: Store, result: ObjectRef): boolean {
-    return this.#entries.values().some(({ host }) => host.cancel(store, result));
+    return this.#hosts.some(host => host.cancel(store, result));
   }
 
   /** Sends the calls for `results` before this thread blocks until `deadline`. Returns false if one cannot be sent. */
   flushBlocking(store: Store, results: readonly ObjectRef[], deadline: number): boolean {
-    const hosts = [...this.#entries.values()].map(({ host }) => host);
+    const hosts = this.#hosts;
     // Flush every queue, because a result may belong to a task that depends on an actor call.
     for (const host of hosts) if (!host.isInline) host.queue.flush();
     const isSent = ({ queue, isInline }: ActorHost, result: ObjectRef) => {
@@ -244,29 +258,62 @@ export class Actors {
     return results.every(result => hosts.every(host => isSent(host, result)));
   }
 
-  /** Stops an actor. `why` overrides the reason reported to later calls. */
+  /** Stops an actor, even if `dispose` is waiting for its calls. `why` overrides the reason reported to later calls. */
   async end(actor: number, why?: string, graceMs?: number): Promise<void> {
+    this.#ending.get(actor)?.hurry(why, graceMs);
+    await this.#end(actor, undefined, why, graceMs);
+  }
+
+  /**
+   * Refuses further calls of an actor, and stops it once it has finished the others. Returns the number of those that
+   * were still unfinished after `waitMs`, and have failed. Without `waitMs`, it is like `end`.
+   *
+   * @throws (rejects) TaskError if the actor's dispose method has failed
+   */
+  async dispose(actor: number, waitMs: number | undefined, why?: string): Promise<number> {
+    const host = this.get(actor);
+    if (waitMs === undefined) return await this.end(actor, why).then(() => 0);
+    const count = await this.#end(actor, waitMs);
+    if (count === 0 && host?.disposalError !== undefined) throw host.disposalError;
+    return count;
+  }
+
+  async #end(actor: number, waitMs: number | undefined, why?: string, graceMs?: number): Promise<number> {
     const entry = this.#entries.get(actor);
-    if (entry === undefined) return await this.#ending.get(actor)?.ended;
+    if (entry === undefined) {
+      const ending = this.#ending.get(actor);
+      await ending?.ended;
+      return (await ending?.disposed) ?? 0;
+    }
     this.#entries.delete(actor);
-    const disposed = entry.host.dispose(why, graceMs);
-    const exited = disposed.then(() => entry.host.exit());
+    const { host } = entry;
+    const waiting = new AbortController();
+    const hurry: Ending["hurry"] = (...reason) => {
+      [why, graceMs] = reason;
+      waiting.abort();
+    };
+    const dispose = async () => {
+      const left = waitMs === undefined || host.callCount === 0 ? 0 : await host.finishCalls(waitMs, waiting.signal);
+      await host.dispose(why, left > 0 ? 0 : graceMs);
+      return left;
+    };
+    const disposed = dispose();
+    const exited = disposed.then(() => host.exit());
     const ended = exited.finally(() => {
       this.#ending.delete(actor);
       entry.withdrawName?.();
     });
-    this.#ending.set(actor, { name: entry.name, disposed, ended });
-    this.#ended.set(actor, entry.host.endedActor);
+    this.#ending.set(actor, { name: entry.name, host, hurry, disposed, ended });
+    this.#ended.set(actor, host.endedActor);
     if (this.#ended.size > MAX_ENDED) this.#ended.delete(this.#ended.keys().next().value!);
     await ended;
     await this.#release(entry.name);
+    return await disposed;
   }
 
   /** Stops a disconnected client's named and unfinished actors. Others stay, as other clients may hold proxies to them. */
   async endAllOf(owner: number): Promise<void> {
     for (const entry of this.#entries.values()) if (entry.owner === owner) entry.host.abandon();
-    for (const reservation of this.#reservations.values())
-      if (reservation.owner === owner) reservation.isAbandoned = true;
     await this.#endWhere(entry => entry.owner === owner && (entry.name !== undefined || entry.host.isStarting));
   }
 
@@ -274,9 +321,9 @@ export class Actors {
   async endAll(onDisposed: () => Promise<void>, graceMs?: number): Promise<void> {
     this.#isClosed = true;
     this.#timer?.cancel();
-    for (const reservation of this.#reservations.values()) reservation.isAbandoned = true;
     const released = this.#endWhere(() => true, graceMs);
     const endings = [...this.#ending.values()];
+    for (const { hurry } of endings) hurry(undefined, graceMs);
     const following = Promise.all(endings.map(({ disposed }) => disposed)).finally(onDisposed);
     await Promise.all([released, following, ...endings.map(({ ended }) => ended)]);
   }
@@ -355,8 +402,8 @@ export class Actors {
   }
 
   /**
-   * Returns the object that keeps `ref` alive: `ref` itself, or an object that contains it. Evictable objects, such as
-   * old arguments and results, don't count. Visited objects that other nodes hold are added to `needed`.
+   * Returns the object that keeps `ref` alive: `ref` itself, or an object that contains it. Evictable objects
+   * don't count. Visited objects that other nodes hold are added to `needed`.
    */
   #findRetainer(store: Store, ref: ObjectRef, needed: ObjectRef[], depth = 0): ObjectRef | undefined {
     if (this.#isRetained(store, ref) || depth === MAX_DEPTH) return ref;
@@ -379,11 +426,11 @@ function isAwaited({ isAbandoned, queue }: ActorHost): boolean {
   return !isAbandoned && queue.state.calls.values().some(({ request }) => !request.origin?.isInterrupted());
 }
 
-function idOf({ number, hasWith, members, settings: { concurrency, placement } }: ActorHost): ActorId {
+function idOf({ number, traits, settings: { concurrency, placement } }: ActorHost): ActorId {
   return {
     number,
-    ...(hasWith && { hasWith }),
-    ...(members && { members }),
+    ...(traits?.hasWith && { hasWith: true }),
+    ...(traits?.members && { members: traits.members }),
     ...(concurrency > 1 && { concurrency }),
     ...(placement && { isPlaced: true }),
   };

@@ -1,3 +1,4 @@
+import { type WarningCode, warn } from "../../base/warnings.ts";
 import { coalesced } from "../../runtime/time/clock.ts";
 import { type ClientExecutable, isResubmittable, type JobOptions, type ToClient } from "../protocol/messages.ts";
 import { isAssigned, type Job } from "../state-machine/job.ts";
@@ -12,8 +13,6 @@ export interface Client {
   readonly executable?: ClientExecutable | undefined;
   /** Called when one of the client's top-level jobs finishes. */
   onEnd?(job: Job): void;
-  /** Called when the arguments of one of the client's jobs cannot be fetched. */
-  onFetchError?(job: Job, error: unknown): void;
 }
 
 interface Entry {
@@ -62,8 +61,8 @@ export class Clients {
   }
 
   /** Emits a warning in this process, and in the clients that submitted the jobs. */
-  warn(jobs: readonly Job[], warning: string, code: string): void {
-    process.emitWarning(warning, { type: "PlasmidWarning", code });
+  warn(jobs: readonly Job[], warning: string, code: WarningCode): void {
+    warn(code, warning);
     for (const owner of new Set(jobs.map(job => job.owner))) this.send(owner, { warning, code });
   }
 
@@ -92,10 +91,6 @@ export class Clients {
     if (job.parent !== undefined) return;
     this.#entries.get(job.owner)?.client.onEnd?.(job);
     this.countEnd(job.owner, job.state !== "done");
-  }
-
-  onFetchError(job: Job, error: unknown): void {
-    this.#entries.get(job.owner)?.client.onFetchError?.(job, error);
   }
 
   countEnd(owner: number, hasFailed: boolean): void {

@@ -1,10 +1,11 @@
 /** Detects that several pools on one store each have an actor with the same name, which is rarely intended. */
 
-import { warnOnce } from "../../base/arguments.ts";
 import { PlasmidError } from "../../base/errors.ts";
 import { type ProcessId, pidLabel } from "../../base/system/process-id.ts";
+import { warnOnce } from "../../base/warnings.ts";
 import { wyhash } from "../../runtime/values/hash.ts";
 import { gateOf, maintenanceOf, structuresOf } from "../../store/access.ts";
+import { InternalName } from "../../store/admin/internal-objects.ts";
 import { Claims, claimBytes } from "../../store/shared/claims.ts";
 import { StructureKind } from "../../store/shared/structures.ts";
 import type { Store } from "../../store/store.ts";
@@ -21,7 +22,7 @@ const PLAIN_NAME = /^[ -~]{0,200}$/;
  */
 export function announceName(store: Store, name: string): (() => void) | undefined {
   const structures = structuresOf(store);
-  const key = `plasmid.actor:${PLAIN_NAME.test(name) ? name : wyhash(name).toString(16)}`;
+  const key = `${InternalName.actor}${PLAIN_NAME.test(name) ? name : wyhash(name).toString(16)}`;
   try {
     maintenanceOf(store).reap();
     const structure = structures.open(StructureKind.semaphore, key, { bytes: claimBytes(), isPersistent: false })!;
@@ -29,7 +30,8 @@ export function announceName(store: Store, name: string): (() => void) | undefin
     const own = claims.tryAcquire(ONE_OF_MANY);
     // Only earlier owners count, so that the first of several pools that start together stays silent.
     const earlier = claims.list().find(({ token }) => token < (own?.token ?? Infinity));
-    if (earlier !== undefined) warnOnce(`${store.name} ${key}`, () => warningOf(store.name, name, earlier.process));
+    if (earlier !== undefined)
+      warnOnce("PLASMID_SEPARATE_ACTORS", `${store.name} ${key}`, () => warningOf(store.name, name, earlier.process));
     return () =>
       gateOf(store).run(() => {
         if (store.closed) return;

@@ -13,28 +13,30 @@ import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import { unixMs } from "../../runtime/process/process.ts";
 import type { Store } from "../../store/store.ts";
 import type { LockGate } from "../../store/wait/lock-gate.ts";
-import type { FoundActor } from "../client/actor.ts";
 import type { Progress } from "../client/progress.ts";
 import { resumeStream, withoutValues } from "../client/stream.ts";
 import type { ServedCode } from "../code/served-code.ts";
 import type { OutputListener } from "../process/output-relay.ts";
-import { hasYielded } from "../protocol/arguments.ts";
+import { hasYielded, isPending, isStored } from "../protocol/arguments.ts";
 import { Failure, failureOf, rejectResults, requestFailure } from "../protocol/failure.ts";
-import {
-  type ActorAddress,
-  type ActorId,
-  type ActorInfo,
-  type ActorRequest,
-  type ClientRequests,
-  type FromClient,
-  type RefWords,
-  receivedOptions,
-  type SubmitMessage,
-  type Welcome,
+import type {
+  ActorAddress,
+  ActorId,
+  ActorRequest,
+  Answers,
+  ClientRequests,
+  FoundActor,
+  FromClient,
+  Question,
+  RefWords,
+  Subject,
+  SubmitMessage,
+  Welcome,
 } from "../protocol/messages.ts";
 import type { ActorCommand, MethodCall, TaskCall } from "../protocol/task-call.ts";
 import { awaitedBy } from "../scheduler/explain.ts";
 import { Scheduler, type SchedulerOptions } from "../scheduler/scheduler.ts";
+import { isCancelled } from "../state-machine/cancel.ts";
 import { isAssigned, isOnWorker, type Job } from "../state-machine/job.ts";
 import { fulfilWhenFits } from "../worker/fulfil.ts";
 import type { ActorHost, ActorServices } from "./actor-host.ts";
@@ -52,8 +54,6 @@ export interface HostOptions extends SchedulerOptions {
   readonly directory: string;
   /** The store for in-process tasks and actors. Its lock may time out, because the call's result reports the error. */
   readonly inlineStore?: Store;
-  /** See `PoolClient.isLocal`. */
-  readonly isLocal?: true;
   /** On a server, the code that clients may run. By default any module may run, and edits to it are not tracked. */
   readonly served?: ServedCode;
   /** Whether workers forward their console output to clients. Default: false. */
@@ -99,10 +99,18 @@ export interface Placement extends OtherNodes {
   /** Finds a named actor on any node. @throws (rejects) DirectoryUnavailableError, NodeUnavailableError */
   findActor(name: string): Promise<FoundActor | undefined>;
   /** The calls of actors on other nodes. `cancel` ignores any other result. */
-  readonly actorCalls: { call(actor: ActorAddress, call: MethodCall): void; cancel(result: ObjectRef): void };
+  readonly actorCalls: {
+    call(actor: ActorAddress, call: MethodCall): void;
+    cancel(result: ObjectRef): void;
+    /** The number of this client's unfinished calls that it has not cancelled. */
+    countOf(owner: number | undefined): number;
+  };
   /** Passes a command to the node that has been granted an actor's job. */
   command(job: Job, command: ActorCommand): void;
-  endActor(actor: ActorAddress): Promise<void>;
+  /** Counts the calls that a client's tasks and actors have made on other nodes. See `TaskHost.countCalls`. */
+  countCalls(owner: number, max: number): Promise<number>;
+  /** See `Actors.dispose`. */
+  endActor(actor: ActorAddress, waitMs: number | undefined): Promise<number>;
 }
 
 /** Learns of the calls that are submitted on this node, wherever they run. */
@@ -147,15 +155,13 @@ export class TaskHost {
   /** Tracks the unfinished jobs while `stop` waits for them. */
   #draining: WaitGroup | undefined;
   #blockedWatch: Timeout | undefined;
-  /** See `#suspendReuse`. */
-  #resumeReuse: (() => void) | undefined;
 
   constructor(store: GatedStore, options: HostOptions) {
     const { workers, directory, inlineStore, served, node, code = false, forwardsLines = false } = options;
     this.#store = store;
     this.#gate = gateOf(store);
     this.#served = served;
-    this.welcome = { workers, isNode: node !== undefined, placesActors: true, isLocal: options.isLocal };
+    this.welcome = { workers, isNode: node !== undefined };
     const settings: ActorProcesses = {
       open: {
         store: store.name,
@@ -167,14 +173,12 @@ export class TaskHost {
         polling: attachmentOf(store).waits.pollingOption,
         forwardsLines,
         modules: served?.rules.paths.map(path => resolve(path)) ?? true,
-        takesBack: true,
         node,
         ...this.welcome,
       },
       inlineStore,
       onOutput: options.onOutput,
       keepAlive: options.keepAlive,
-      onEarlierRelease: options.isLocal && (() => this.#suspendReuse()),
       code: served,
       get program() {
         return served?.program;
@@ -192,7 +196,6 @@ export class TaskHost {
         job.parent === undefined &&
         (job.call.isGuest === true || job.node !== undefined || this.#willBeResubmitted(job)),
       onAllowance: (owner, count) => this.onAllowance(owner, count),
-      onFetchError: (job, error) => this.clients.onFetchError(job, error),
       versions: served && {
         code: served,
         setVersion: (call, version) => this.setVersion(call, version),
@@ -211,6 +214,7 @@ export class TaskHost {
       awaitedBy: job => this.awaitedBy(job),
       command: (job, command) => this.placement!.command(job, command),
       nameOf: node => this.placement!.nameOf(node),
+      hasEnded: client => this.clients.hasEnded(client),
       // Even a freed object takes an entry of the object table while there are refs to it.
       onFinished: ({ args, result, isReceived }) => {
         if (isReceived || this.#ownsResults) for (const ref of [args, result]) this.release(ref);
@@ -253,11 +257,6 @@ export class TaskHost {
     return this.actorRegistry.reports;
   }
 
-  /** See `Actor.list`. */
-  listActors(): ActorInfo[] {
-    return this.actors.map(({ id: _id, isDetached: _isDetached, state: _state, note: _note, ...info }) => info);
-  }
-
   /** The jobs that are next in their queues, but must wait for an actor to stop. */
   get blockedJobs(): Job[] {
     const { ready, light, throttled } = this.scheduler.state;
@@ -283,7 +282,7 @@ export class TaskHost {
    * Counts the running subtasks of `parent`, or with 0 the client's own tasks, that may be waiting for deferred calls. While
    * all slots are taken, a deferred call could only start if it needs none.
    */
-  countRunning(owner: number, parent: number): number {
+  #countRunning(owner: number, parent: number): number {
     const { jobs, state, queue } = this.scheduler;
     const hasSlot = state.usedSlots < state.config.slots || queue !== undefined;
     const isOwn = (job: Job) => (job.parent ?? 0) === parent && (parent !== 0 || job.owner === owner);
@@ -291,9 +290,26 @@ export class TaskHost {
     return [...jobs.values().filter(job => isOwn(job) && counts(job))].length;
   }
 
-  /** Whether all tasks and actor calls have finished. */
-  get isIdle(): boolean {
-    return this.scheduler.count === 0 && !this.actorRegistry.hasCalls;
+  /**
+   * Counts the unfinished calls of a client or of all, with those of their tasks and actors, up to about `max`. Unless `isAll`,
+   * omits cancelled calls, guests, which their own node counts, and generators: whoever reads one is counted instead.
+   */
+  countCalls(owner: number | undefined, max: number, isAll = false): number | Promise<number> {
+    const { jobs } = this.scheduler;
+    const isWanted = (job: Job | undefined): boolean =>
+      job === undefined || (!isCancelled(job) && isWanted(jobs.get(job.parent ?? 0)));
+    // The tasks of actors belong to no client.
+    const ofActors = owner === undefined ? [] : this.actorRegistry.subtasksOf(owner);
+    const actorJobs = new Set(ofActors.map(result => this.scheduler.producerOf(result)));
+    const isOwn = (job: Job) => job.owner === (owner ?? job.owner) || actorJobs.has(job);
+    let count = this.actorRegistry.countCalls(owner, max, isAll) + (this.placement?.actorCalls.countOf(owner) ?? 0);
+    for (const job of jobs.values()) {
+      if (count >= max) break;
+      if (!isOwn(job) || job.call.actor !== undefined) continue;
+      count += Number(isAll || (!job.call.stream && !job.call.isGuest && isWanted(job))) + (job.pack?.size ?? 0);
+    }
+    if (count >= max || owner === undefined || this.placement === undefined) return count;
+    return this.placement.countCalls(owner, max - count).then(elsewhere => count + elsewhere);
   }
 
   /** Removes a client, cancels its tasks, and stops its named actors unless they are detached. */
@@ -324,11 +340,7 @@ export class TaskHost {
     return this.#withNode(await this.actorRegistry.create(...request));
   }
 
-  async findActor(name: string): Promise<FoundActor | undefined> {
-    return this.placement === undefined ? this.findOwnActor(name) : await this.placement.findActor(name);
-  }
-
-  /** Like `findActor`, but searches only this node. */
+  /** Searches only this node. */
   findOwnActor(name: string): FoundActor | undefined {
     const found = this.actorRegistry.find(name);
     return found && this.#withNode(found);
@@ -352,10 +364,11 @@ export class TaskHost {
     }
   }
 
-  /** `why` overrides the reason that is reported to the callers of a local actor. */
-  async endActor(actor: ActorAddress, why?: string): Promise<void> {
-    if (this.#isRemote(actor)) await this.placement!.endActor(actor);
-    else await this.actorRegistry.end(actor.number, why);
+  /** See `Actors.dispose`. */
+  disposeActor(actor: ActorAddress, waitMs: number | undefined, why?: string): Promise<number> {
+    return this.#isRemote(actor)
+      ? this.placement!.endActor(actor, waitMs)
+      : this.actorRegistry.dispose(actor.number, waitMs, why);
   }
 
   /** Cancels queued tasks, waits up to `ms` for running ones and for actor calls, then closes the host. */
@@ -375,16 +388,21 @@ export class TaskHost {
     this.scheduler.emit({ type: "clear" });
     // The stop hooks of actors and workers run at the same time, so that their limits don't add up.
     await this.actorRegistry.endAll(() => this.scheduler.close(), actorGraceMs);
-    if (!this.#store.closed) this.#resumeReuse?.();
-    this.#resumeReuse = undefined;
   }
 
-  // A process of an earlier release may pass on an id without recording that, so no object counts as unreachable any more.
-  #suspendReuse(): void {
-    this.#gate.run(store => {
-      if (!store.closed) this.#resumeReuse ??= attachmentOf(store).reclaimer.reuse.unreachable.suspend();
-    });
-  }
+  /** `asker` is the number of the actor that asks, if one does. */
+  readonly answers: {
+    readonly [Q in Question]: (about: Subject<Q>, owner: number, asker?: number) => Answers[Q] | Promise<Answers[Q]>;
+  } = {
+    findActor: name => this.placement?.findActor(name) ?? this.findOwnActor(name),
+    listActors: () => this.actors.map(({ id: _id, isDetached: _is, state: _state, note: _note, ...info }) => info),
+    trace: () => this.scheduler.history.trace,
+    countRunning: (parent, owner) => this.#countRunning(owner, parent),
+    countCalls: ({ max, isAll }, owner) => (this.#draining && !isAll ? undefined : this.countCalls(owner, max, isAll)),
+    // An actor that disposes of itself would wait for its own call.
+    endActor: ({ actor, waitMs }, _, asker) =>
+      this.disposeActor(actor, this.actorRegistry.get(asker ?? 0)?.id === String(actor.number) ? undefined : waitMs),
+  };
 
   /** Handles a request. `owner` is the client's id (0 for workers). */
   receive(message: FromClient, client: Client, owner: number, actor?: ActorHost): void {
@@ -410,22 +428,15 @@ export class TaskHost {
       this.#attempt(store, method, [sent.result], false, ([result]) => {
         const args = refsOf(store).bind(refAt(sent.args));
         const needs = sent.needs?.map(words => refsOf(store).borrowAt(words));
-        this.callActor(address, { method, args, result: result!, caller, needs, isReceived: true, origin });
+        const owner = actor?.owner ?? (caller > 0 ? this.scheduler.jobs.get(caller)?.owner : -caller);
+        this.callActor(address, { method, args, result: result!, caller, owner, needs, isReceived: true, origin });
       });
       client.send({ taken: 1 });
     },
-    createActor: ({ createActor }, store, sender) =>
-      this.#answer(store, createActor.answer, store => this.#createFor(store, createActor, sender)),
-    trace: ({ answer }, store) => this.#answer(store, answer, () => this.scheduler.history.trace),
-    findActor: ({ findActor, answer }, store) => this.#answer(store, answer, () => this.findActor(findActor)),
-    listActors: ({ answer }, store) => this.#answer(store, answer, () => this.listActors()),
-    countRunning: ({ countRunning: parent, answer }, store, { owner }) =>
-      this.#answer(store, answer, () => this.countRunning(owner, parent)),
-    hasTasks: ({ answer }, store, { owner }) =>
-      this.#answer(store, answer, () =>
-        this.scheduler.jobs.values().some(job => job.owner === owner && job.call.actor === undefined),
-      ),
-    endActor: ({ endActor, answer }, store) => this.#answer(store, answer, () => this.endActor(endActor)),
+    createActor: ({ createActor, answer }, store, sender) =>
+      this.#answer(store, answer, store => this.#createFor(store, createActor, sender)),
+    ask: ({ ask, about, answer }, store, { owner, actor }) =>
+      this.#answer(store, answer, () => this.answers[ask](about as never, owner, actor?.number)),
   });
 
   /** The origin of the actor calls of a job. */
@@ -445,18 +456,19 @@ export class TaskHost {
   }
 
   #accept(store: Store, message: SubmitMessage, { owner, actor }: Sender): void {
-    const { args, results, options: sent, parent, needs, near, actorCall, ...named } = message;
-    const options = receivedOptions(sent);
+    const { args, results, options, parent, needs, near, actorCall, ...named } = message;
     const isResubmitted = this.clients.resubmits(owner, options);
     const isTaken = this.#attempt(store, named.task, results, isResubmitted, promised => {
-      const bind = (words: RefWords) => refsOf(store).bind(refAt(words));
+      // Only its readers may hold a stream.
+      if (named.stream) this.release(promised[1]!);
       const call = {
         ...named,
-        args: bind(args),
+        args: refsOf(store).bind(refAt(args)),
         results: named.stream ? withoutValues(store, promised) : promised,
         options,
         ...(needs !== undefined && { needs: needs.map(words => refsOf(store).borrowAt(words)) }),
-        ...(near !== undefined && { near: bind(near) }),
+        // The caller may have disposed of its ref meanwhile.
+        ...(near !== undefined && { near: refsOf(store).tryHold(refAt(near)) }),
       };
       // If the submitting task or actor was loaded from another node's bundle, load this task from it too.
       const file = this.scheduler.jobs.get(parent ?? 0)?.call.file ?? actor?.settings.file;
@@ -531,7 +543,7 @@ export class TaskHost {
     const placement = sent && {
       options: { ...sent.options, idempotent: false, retries: 0 },
       needs,
-      near: sent.near && bind(sent.near),
+      near: sent.near && refsOf(store).tryHold(refAt(sent.near)),
     };
     // A placed actor's module is checked later, when its job is submitted.
     const source =
@@ -548,7 +560,7 @@ export class TaskHost {
     return local.module;
   }
 
-  #withNode(actor: FoundActor): FoundActor {
+  #withNode<Id extends ActorId>(actor: Id): Id {
     const found = { ...actor, store: this.#store.name };
     return this.placement === undefined ? found : { ...found, node: this.placement.node };
   }
@@ -569,7 +581,9 @@ export class TaskHost {
     let promised: ObjectRef[] = [];
     try {
       const take = (ref: ObjectRef) => (isShared && refsOf(store).tryHold(ref)) || pendingOf(store).promise(ref);
-      promised = results.map(words => take(refAt(words)));
+      // The first cell of a stream that was dropped is gone already, but its `done` must still be settled.
+      const isGone = (ref: ObjectRef) => !isPending(store, ref) && !isStored(store, ref);
+      promised = results.map(words => refAt(words)).map((ref, i) => (i > 0 && isGone(ref) ? ref : take(ref)));
       work(promised);
       return true;
     } catch (error) {

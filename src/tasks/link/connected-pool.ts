@@ -1,27 +1,34 @@
 import { join } from "node:path";
+import { checkString } from "../../base/arguments.ts";
 import { race } from "../../base/async/race.ts";
 import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError, LockTimeoutError, NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
-import { isTerminal, STDERR } from "../../base/system/write-all.ts";
 import { type Duration, wholeMsOption } from "../../base/units/duration.ts";
+import { warn } from "../../base/warnings.ts";
 import { idText, type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import { jsonLineOf } from "../../rpc/json-lines.ts";
 import { attachmentOf, gateOf, inspectorOf, maintenanceOf } from "../../store/access.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
-import { type OpenOptions, STORE_OPTION_NAMES } from "../../store/options.ts";
+import { type OpenOptions, storeOptionsOf } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
-import type { NewActor } from "../client/actor.ts";
 import { enterPool } from "../client/current.ts";
-import { type Progress, ProgressBar } from "../client/progress.ts";
+import { type Progress, showProgress } from "../client/progress.ts";
 import type { Closable, CloseOptions } from "../client/shutdown.ts";
 import { PendingResults } from "../client/signals.ts";
 import { freeArguments } from "../protocol/arguments.ts";
-import { type ActorAddress, type ActorId, type HostEvents, isResubmittable } from "../protocol/messages.ts";
+import {
+  type ActorAddress,
+  type Answers,
+  type HostEvents,
+  isResubmittable,
+  type Question,
+  type Subject,
+} from "../protocol/messages.ts";
 import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
 import type { TraceEvent } from "../protocol/trace.ts";
-import { RECONNECT_TIMEOUT_MS, SERVER_CONNECT_TIMEOUT_MS } from "../timeouts.ts";
+import { RECONNECT_TIMEOUT_MS } from "../timeouts.ts";
 import { LinkedPool } from "./linked-pool.ts";
 import { type Request, rejectRequest, storeOf, type TaskRequest, UnsentRequests } from "./request.ts";
 import { Resubmissions } from "./resubmissions.ts";
@@ -44,15 +51,11 @@ export interface ConnectOptions extends OpenOptions {
    * while it is away, and no task is resubmitted. The pool keeps trying to reconnect in any case. Default: 30,000.
    */
   reconnectTimeout?: Duration;
-  /** @deprecated Use `reconnectTimeout`. */
-  reconnectTimeoutMs?: Duration;
   /**
    * How long `Pool.connect` waits for a server that has not started yet: milliseconds, or a string like `"30s"`. Default:
    * 0, or no limit if there is a `signal`.
    */
   timeout?: Duration;
-  /** @deprecated Use `timeout`. */
-  timeoutMs?: Duration;
   /** Aborts that wait with an AbortedError. It has no effect once the pool is connected. Default: none. */
   signal?: AbortSignal;
 }
@@ -70,7 +73,7 @@ interface Settings extends Required<Pick<ConnectOptions, "queue" | "progress" | 
 export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   readonly #settings: Settings;
   readonly #leave: () => void;
-  readonly #bar: ProgressBar | undefined;
+  readonly #endProgress: (() => void) | undefined;
   readonly #closing = new AbortController();
   readonly #unsentRequests: UnsentRequests;
   readonly #resubmissions = new Resubmissions();
@@ -81,6 +84,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   #isServerStopping = false;
   /** Why the last attempt to reconnect failed. */
   #connectError: Error | undefined;
+  #hasCalled = false;
   #runningCount = 0;
   #doneCount = 0;
   #failedCount = 0;
@@ -90,9 +94,10 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     this.#settings = settings;
     this.queueLimit = settings.queue;
     this.#unsentRequests = new UnsentRequests(settings.reconnectTimeoutMs, request => this.#onExpiry(request));
-    if (settings.progress && isTerminal(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
+    if (settings.progress) this.#endProgress = showProgress(() => this.progress());
     this.#flushBeforeBlocking();
     if (settings.keepAlive === false) this.shutdown.keepAliveWhileBusy(this.#closable);
+    attachmentOf(this.store).staysOpen = true;
     this.#leave = enterPool(this);
     this.#attach(link);
   }
@@ -102,7 +107,8 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     const { socket, queue = 100_000, progress = false, logs = true, keepAlive = true } = options;
     const reconnectTimeoutMs =
       wholeMsOption(options, "reconnectTimeout", 0, Infinity, { store: name }) ?? RECONNECT_TIMEOUT_MS;
-    const opening = STORE_OPTION_NAMES.pick(options);
+    if (socket !== undefined) checkString(socket, "socket");
+    const opening = storeOptionsOf(options);
     const path = socket ?? join(directoryOf(opening), "serve.sock");
     const server = { path, store: name, opening, resubmits: reconnectTimeoutMs > 0 };
     const link = await awaitServerLink(server, options);
@@ -133,7 +139,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
       this.#runningCount = running;
       if (allowance !== undefined) this.allow(allowance);
     },
-    warning: ({ warning, code }) => process.emitWarning(warning, { type: "PlasmidWarning", code }),
+    warning: ({ warning, code }) => warn(code, warning),
     printed: ({ printed, isError }) => {
       // Unlike a write to process.stdout, console.log does not throw if the pipe is closed.
       if (this.#settings.logs) console[isError ? "error" : "log"]("%s", printed.slice(0, -1));
@@ -151,13 +157,8 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
    */
   progress(): Progress {
     const running = Math.min(this.#runningCount, this.unfinishedCount);
-    const waiting = this.unfinishedCount - running + this.sender.deferredTaskCount;
+    const waiting = this.unfinishedCount - running + this.sender.deferred.taskCount;
     return { waiting, running, done: this.#doneCount, failed: this.#failedCount };
-  }
-
-  /** @internal */
-  protected override async runningCount(): Promise<number> {
-    return this.isConnected ? await super.runningCount(this.progress().running) : 0;
   }
 
   /**
@@ -173,7 +174,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
    */
   async trace(): Promise<TraceEvent[]> {
     this.checkOpen();
-    return (await this.ask(answer => ({ trace: true, answer }))) as TraceEvent[];
+    return await this.ask("trace", undefined);
   }
 
   #countFinished(ended: number, failed: number): void {
@@ -184,17 +185,17 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   }
 
   /**
-   * Closes the connection and the store. This client's unfinished tasks are cancelled.
+   * Waits for this client's tasks and actor calls, then closes the connection and the store.
    *
-   * With `drain`, first waits for the client's queued and running tasks and actor calls, and leaves the store open for reading
-   * results. A later `close()` closes it, or cuts the drain short.
+   * New calls are refused. After 30 seconds or `timeout`, the unfinished calls are cancelled, and the promise rejects.
+   * `drain: false` cancels them at once, also during an earlier `close`. `drain: true` leaves the store open for reading
+   * results, until a later `close()`.
    *
-   * @throws (rejects) InvalidArgumentError
+   * @throws (rejects) UnfinishedCallsError, after the pool has closed; InvalidArgumentError
    * @example
    * ```ts
    * const pool = await Pool.connect("features");
-   * await pool.close({ drain: true, timeout: "30s" });
-   * await pool.close();
+   * await pool.close({ timeout: "1m" });
    * ```
    */
   close(options?: CloseOptions): Promise<void> {
@@ -204,23 +205,18 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   readonly #closable: Closable = {
     store: () => this.store,
     isIdle: signal => this.#isIdle(signal),
-    stop: hasDrained => {
-      const flushed = this.sender.close();
-      return flushed === undefined || !this.isConnected ? this.#stop(hasDrained) : this.#stopAfter(flushed, hasDrained);
-    },
+    countCalls: (max, signal) => this.#countCalls(max, signal),
+    stop: () => this.#stop(),
   };
 
-  // An actor may outlive this client, so it must get the calls that were deferred. A drain that is over cancels them instead.
-  async #stopAfter(flushed: Promise<number>, hasDrained: boolean): Promise<void> {
-    const left = hasDrained ? 0 : await flushed;
-    if (left > 0) {
-      const what = `The pool "${this.store.name}" was closed before ${left} actor calls had found space in its store`;
-      const advice = "Await the calls, or close with { drain: true }.";
-      process.emitWarning(`${what}, so they will not run. ${advice}`, "PlasmidWarning", "PLASMID_CALLS_NOT_SENT");
-    }
-    // A dummy lookup's reply confirms that the server has accepted all prior calls.
-    await race(this.findActor("").catch(ignore), { timeoutMs: SERVER_CONNECT_TIMEOUT_MS });
-    this.#stop(hasDrained);
+  // Only the server knows of subtasks, and which calls are cancelled. If it cannot tell, the client's own counts apply.
+  async #countCalls(max: number, signal: AbortSignal): Promise<number> {
+    if (!this.#hasCalled) return 0;
+    const count =
+      this.isConnected && (await race(this.ask("countCalls", { max, isAll: false }), { signal }).catch(ignore));
+    if (typeof count === "number") return count;
+    const actorCalls = this.#actorCalls.prune(this.store).length;
+    return Math.max(this.unfinishedCount, Number(!this.#resubmissions.isEmpty)) + actorCalls;
   }
 
   async #isIdle(signal: AbortSignal): Promise<boolean> {
@@ -232,23 +228,23 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
         this.#actorCalls.prune(this.store).map(words => refAt(words)),
         { signal },
       );
-      // Only the server knows of subtasks that outlive their parent.
-      const ask = () => this.ask(answer => ({ hasTasks: true, findActor: "", answer }));
-      return !this.isConnected || (await ask()) !== true;
+      // Only the server knows of the calls that tasks and actors have made.
+      return !(this.isConnected && (await this.ask("countCalls", { max: 1, isAll: true })));
     } catch (error) {
       return !(error instanceof LockTimeoutError);
     }
   }
 
-  #stop(hasDrained: boolean): void {
-    // The store stays open after a drain, so every result must be settled, even if the server does not respond.
-    const actorCalls = hasDrained ? this.#actorCalls.prune(this.store).map(words => refAt(words)) : [];
-    for (const result of actorCalls.reverse()) this.cancel(result);
+  #stop(): void {
+    this.sender.close();
+    attachmentOf(this.store).staysOpen = false;
+    // The store may stay open, so every result must be settled, even if the server does not respond.
+    for (const words of this.#actorCalls.prune(this.store).toReversed()) this.cancel(refAt(words));
     this.flush();
-    const unanswered = hasDrained ? this.takeUnacknowledged() : [];
+    const unanswered = this.takeUnacknowledged();
     this.#closing.abort();
     this.queueLimit = Infinity;
-    this.#bar?.end();
+    this.#endProgress?.();
     this.#leave();
     this.#connection?.close();
     this.#connection = undefined;
@@ -272,12 +268,6 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   }
 
   /** @internal */
-  override async createActor(actor: NewActor): Promise<ActorId> {
-    this.shutdown.checkAccepts(this);
-    return await this.shutdown.track(super.createActor(actor));
-  }
-
-  /** @internal */
   protected override sendCall(actor: ActorAddress, call: MethodCall): void {
     super.sendCall(actor, call);
     this.#actorCalls.add(this.store, call.result);
@@ -286,6 +276,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   /** @internal */
   protected override request(request: Request): void {
     this.checkOpen();
+    this.#hasCalled = true;
     // A stopping server still runs its actors, but would cancel new tasks.
     const isTooLate = this.#isServerStopping && request.call !== undefined;
     if (this.#connection === undefined || isTooLate) {
@@ -307,24 +298,25 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   }
 
   /** @internal */
-  override cancel(result: ObjectRef): void {
+  protected override cancelSent(result: ObjectRef): void {
     if (this.#closing.signal.aborted) return;
-    super.cancel(result);
+    super.cancelSent(result);
     this.#resubmissions.cancel(result);
     const queued = this.#unsentRequests.take(result);
     if (queued !== undefined) this.#fail(queued, "cancelled", what => `${what} was cancelled`);
   }
 
-  // Actors exit with their server, so there is nothing to do after a disconnect.
   /** @internal */
-  protected override async endActor(actor: ActorAddress): Promise<void> {
+  override async ask<Q extends Question>(question: Q, about: Subject<Q>): Promise<Answers[Q]> {
+    if (question !== "endActor" && question !== "countRunning") return await super.ask(question, about);
+    // Actors and running tasks end with their server, so there are none to wait for after a disconnect.
     const connection = this.#connection;
-    if (connection === undefined) return;
     try {
-      await super.endActor(actor);
+      return connection === undefined ? (0 as Answers[Q]) : await super.ask(question, about);
     } catch (error) {
       // The store can detect the server's death before the connection closes.
       if (this.#connection === connection && !(error instanceof ObjectLostError)) throw error;
+      return 0 as Answers[Q];
     }
   }
 
@@ -394,11 +386,13 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
       this.setHost(this.store, link.welcome);
     } else {
       // The old store is not closed, because the application may still be reading from it.
+      attachmentOf(this.store).staysOpen = false;
+      attachmentOf(link.store).staysOpen = true;
       this.setHost(link.store, link.welcome);
       this.sender.onNewStore();
       this.#flushBeforeBlocking();
       const text = `The server has recreated the store "${link.store.name}". pool.store is now the new store, and refs to objects of the old one are invalid in it.`;
-      process.emitWarning(text, "PlasmidWarning");
+      warn("PLASMID_STORE_RECREATED", text);
     }
     this.#attach(link);
     for (const request of this.#unsentRequests.takeAll()) this.request(request);
@@ -409,9 +403,8 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     const why = this.#connectError?.message ?? "Check that it restarts.";
     this.#fail(request, "node", what => `the pool's server has stopped, and ${what} waited ${ms} ms for it. ${why}`);
     // Otherwise they would be sent a few at a time, and each would wait as long again.
-    this.sender.failTasks(
-      () => new NodeUnavailableError("the pool's server has stopped", { store: this.store.name }, why),
-    );
+    const error = () => new NodeUnavailableError("the pool's server has stopped", { store: this.store.name }, why);
+    this.sender.fail(call => (call.actor ? undefined : error()));
   }
 
   // Fails a request that no server has.

@@ -1,27 +1,24 @@
-import { VersionError } from "../../base/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { pendingOf } from "../../store/access.ts";
+import { pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import type { ActorPool, FoundActor, NewActor } from "../client/actor.ts";
-import { putArguments } from "../client/call-sender.ts";
 import { PoolClient } from "../client/client.ts";
 import { currentContext, currentJob } from "../client/context.ts";
-import { checkRef } from "../client/submit-options.ts";
 import { definedTasks } from "../client/task.ts";
+import { putArguments } from "../protocol/arguments.ts";
 import {
   type ActorAddress,
   type ActorId,
-  type ActorInfo,
+  type Answers,
   type FromClient,
   type HostEvents,
+  type Question,
   type RefWords,
+  type Subject,
   type SubmitMessage,
-  sentOptions,
   type Welcome,
   wordsOf,
-  wordsOfArgument,
 } from "../protocol/messages.ts";
-import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
+import type { MethodCall, NewActor, TaskCall } from "../protocol/task-call.ts";
 import type { Request } from "./request.ts";
 
 /** Maximum calls per message, so that a large batch does not block the host for long. */
@@ -30,12 +27,8 @@ const MAX_CALLS = 1000;
 /** An upper bound on the sequential calls that a client can make while a server delays its counts. */
 const AMPLE_QUEUE_ROOM = 1000;
 
-/**
- * A pool whose host is in another process: a server's pool, or a worker's own pool as its tasks see it.
- *
- * @example `await using pool = await Pool.connect("features");`
- */
-export class LinkedPool extends PoolClient implements ActorPool {
+/** A pool whose host is in another process: a server's pool, or a worker's own pool as its tasks see it. */
+export class LinkedPool extends PoolClient {
   /** @internal Only a `ConnectedPool` counts its calls. */
   protected unfinishedCount = 0;
   #store: Store;
@@ -55,7 +48,6 @@ export class LinkedPool extends PoolClient implements ActorPool {
     this.#store = store;
     this.#welcome = welcome;
     this.#send = send;
-    this.isLocal = welcome.isLocal === true;
   }
 
   /**
@@ -81,14 +73,8 @@ export class LinkedPool extends PoolClient implements ActorPool {
     return this.queueLimit - this.unfinishedCount > AMPLE_QUEUE_ROOM;
   }
 
-  /**
-   * See `PoolClient.cancel`.
-   *
-   * @example `pool.cancel(slow.submit(1000));`
-   */
-  cancel(result: ObjectRef): void {
-    checkRef(result, "the task to cancel");
-    if (this.sender.cancel(result)) return;
+  /** @internal */
+  protected cancelSent(result: ObjectRef): void {
     this.flush();
     this.#send({ cancel: wordsOf(result) });
   }
@@ -100,57 +86,34 @@ export class LinkedPool extends PoolClient implements ActorPool {
   }
 
   /** @internal */
-  async createActor({ args, placement: given, ...named }: NewActor): Promise<ActorId> {
-    if (given !== undefined && !this.#welcome.placesActors) {
-      const what = "the server's release cannot give an actor cpus, resources or near";
-      throw new VersionError(what, { store: this.store.name }, "Upgrade the server.");
-    }
+  protected async startActor({ args, placement: given, ...named }: NewActor): Promise<ActorId> {
     const parent = currentJob();
-    const stored = await putArguments(this.store, args, { isForLocalPool: this.isLocal });
-    const near = given?.near;
+    const stored = await putArguments(this.store, args);
+    const near = given?.near && refsOf(this.store).tryBind(given.near);
     const placement = given && {
       options: given.options,
-      needs: given.needs?.map(wordsOfArgument),
+      needs: given.needs?.map(wordsOf),
       near: near && wordsOf(near),
     };
     const request = { ...named, args: wordsOf(stored), parent, placement };
     const inputs = near === undefined ? [stored] : [stored, near];
-    return (await this.ask(answer => ({ createActor: { ...request, answer } }), inputs)) as ActorId;
+    return (await this.#await(answer => ({ createActor: request, answer }), inputs)) as ActorId;
   }
 
   /** @internal */
-  async findActor(name: string): Promise<FoundActor | undefined> {
-    return ((await this.ask(answer => ({ findActor: name, answer }))) as FoundActor | null) ?? undefined;
-  }
-
-  /** @internal */
-  async listActors(): Promise<ActorInfo[]> {
-    const actors = await this.ask(answer => ({ listActors: true, findActor: "", answer }));
-    if (Array.isArray(actors)) return actors;
-    const advice = "Upgrade the server, or use `plasmid actors`.";
-    throw new VersionError("the server's release cannot list actors for a client", { store: this.store.name }, advice);
-  }
-
-  /** @internal */
-  protected async runningCount(fallback = 0): Promise<number> {
-    const count = this.ask(answer => ({ countRunning: currentJob() ?? 0, findActor: "", answer }));
-    return Number((await count.catch(() => 0)) ?? fallback);
+  async ask<Q extends Question>(question: Q, about: Subject<Q>): Promise<Answers[Q]> {
+    return ((await this.#await(answer => ({ ask: question, about, answer }))) ?? undefined) as Answers[Q];
   }
 
   /** @internal */
   protected sendCall(actor: ActorAddress, call: MethodCall): void {
     const { method, args, result, actorCall } = call;
-    const [caller, needs] = [(call.caller as number) || undefined, call.needs?.map(wordsOfArgument)];
+    const [caller, needs] = [(call.caller as number) || undefined, call.needs?.map(wordsOf)];
     const message = {
       callActor: { actor, method, args: wordsOf(args), result: wordsOf(result), caller, needs, actorCall },
       isUnhurried: this.#hasAmpleQueue || undefined,
     };
     this.request({ message, results: [result], inputs: [args] });
-  }
-
-  /** @internal */
-  protected async endActor(actor: ActorAddress): Promise<void> {
-    await this.ask(answer => ({ endActor: actor, answer }));
   }
 
   /** @internal */
@@ -171,16 +134,16 @@ export class LinkedPool extends PoolClient implements ActorPool {
       ...named,
       args: wordsOf(args),
       results: results.map(wordsOf),
-      ...(needs !== undefined && { needs: needs.map(wordsOfArgument) }),
-      ...(near !== undefined && { near: wordsOf(near) }),
+      ...(needs !== undefined && { needs: needs.map(wordsOf) }),
+      ...(near !== undefined && { near: wordsOf(refsOf(this.store).tryBind(near)) }),
       ...(parent !== undefined && { parent }),
       ...(actorCall !== undefined && { actorCall }),
     };
     this.request({ call, results, inputs: near === undefined ? [args] : [args, near] });
   }
 
-  /** @internal Sends the message that `build` returns, and returns the reply. `inputs` are retained until then. */
-  protected async ask(build: (answer: RefWords) => FromClient, inputs: readonly ObjectRef[] = []): Promise<unknown> {
+  // Sends the message that `build` returns, and returns the reply. `inputs` are retained until then.
+  async #await(build: (answer: RefWords) => FromClient, inputs: readonly ObjectRef[] = []): Promise<unknown> {
     const answer = pendingOf(this.store).promise();
     const request = { message: build(wordsOf(answer)), results: [answer], inputs };
     try {
@@ -195,9 +158,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
   protected request(request: Request): void {
     if (request.call !== undefined) {
       this.#unacknowledged.push(request);
-      const { call } = request;
-      const sent = call.stream ? { ...call, options: sentOptions(call.options, true) } : call;
-      if (this.#submitted.push(sent) === 1) queueMicrotask(() => this.flush());
+      if (this.#submitted.push(request.call) === 1) queueMicrotask(() => this.flush());
       return;
     }
     if ("callActor" in request.message) this.#unacknowledged.push(request);

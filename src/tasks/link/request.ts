@@ -1,10 +1,9 @@
 import { idText, type ObjectRef } from "../../object/ref.ts";
-import { now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
+import { MAX_TIMER_MS, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { Failure, type FailureData, rejectResults } from "../protocol/failure.ts";
 import type { FromClient, SubmitMessage } from "../protocol/messages.ts";
-import { UNSENT_REQUEST_POLL_MS } from "../timeouts.ts";
 
 interface RequestRefs {
   /** The pending objects into which the host or a worker writes the outcome. */
@@ -44,19 +43,21 @@ export function rejectRequest(request: Request, kind: FailureData["kind"], descr
 export class UnsentRequests {
   readonly #timeoutMs: number;
   readonly #onExpiry: (request: Request) => void;
-  readonly #deadlines = new Map<Request, number>();
+  readonly #timers = new Map<Request, Timeout>();
   readonly #byResult = new Map<string, Request>();
-  #timer: Timeout | undefined;
 
   constructor(timeoutMs: number, onExpiry: (request: Request) => void) {
-    this.#timeoutMs = timeoutMs;
+    this.#timeoutMs = Math.min(timeoutMs, MAX_TIMER_MS);
     this.#onExpiry = onExpiry;
   }
 
   add(request: Request): void {
-    this.#deadlines.set(request, now() + this.#timeoutMs);
+    const expire = () => {
+      this.#delete(request);
+      this.#onExpiry(request);
+    };
+    this.#timers.set(request, startTimeout(expire, this.#timeoutMs));
     for (const result of request.results) this.#byResult.set(idText(result), request);
-    this.#timer ??= startInterval(() => this.#expire(), UNSENT_REQUEST_POLL_MS);
   }
 
   has(result: ObjectRef): boolean {
@@ -71,24 +72,14 @@ export class UnsentRequests {
   }
 
   takeAll(): Request[] {
-    const requests = [...this.#deadlines.keys()];
+    const requests = [...this.#timers.keys()];
     for (const request of requests) this.#delete(request);
     return requests;
   }
 
-  #expire(): void {
-    for (const [request, deadline] of this.#deadlines) {
-      if (deadline > now()) return;
-      this.#delete(request);
-      this.#onExpiry(request);
-    }
-  }
-
   #delete(request: Request): void {
-    this.#deadlines.delete(request);
+    this.#timers.get(request)?.cancel();
+    this.#timers.delete(request);
     for (const result of request.results) this.#byResult.delete(idText(result));
-    if (this.#deadlines.size > 0) return;
-    this.#timer?.cancel();
-    this.#timer = undefined;
   }
 }

@@ -18,13 +18,16 @@ import { checkSignal, timeoutOf, type WaitOptions } from "../../store/wait/wait-
 import { importClasses } from "../client/class-imports.ts";
 import {
   EXECUTABLE_HEADER,
-  PROTOCOL_HEADER,
+  RELEASE_HEADER,
   RESUBMITS_HEADER,
-  TASK_PROTOCOL,
+  type ServerWelcome,
   type ToClient,
   type Welcome,
 } from "../protocol/messages.ts";
+import { canShareWith, describeMismatch, OWN_RELEASE } from "../protocol/release.ts";
 import { RECONNECT_BACKOFF_MS, SERVER_CONNECT_TIMEOUT_MS } from "../timeouts.ts";
+
+const SAME_RELEASE = "Use the same release of plasmid-store in the client and the server.";
 
 export interface ServerAddress {
   /** The server's Unix socket. */
@@ -48,8 +51,8 @@ export interface ServerLink {
 /**
  * Connects to the task host of a store through a server's Unix socket, and opens the store.
  *
- * @throws (rejects) NodeUnavailableError, also if the server runs no tasks for the store; VersionError if it uses
- * another protocol version; the errors of `Store.open`
+ * @throws (rejects) NodeUnavailableError, also if the server runs no tasks for the store; VersionError if it has
+ * another sharing number; the errors of `Store.open`
  */
 async function openServerLink(
   server: ServerAddress,
@@ -59,6 +62,10 @@ async function openServerLink(
   let link: ServerLink | undefined;
   const { connection, welcome } = await handshake(server, message => link?.onMessage(message), signal, timeoutMs);
   try {
+    if (!canShareWith(welcome)) {
+      const what = describeMismatch(`the server on ${server.path}`, welcome, "this client");
+      throw new VersionError(what, { store: server.store }, SAME_RELEASE);
+    }
     const store = Store.open(server.store, { ...server.opening, mustExist: true });
     importClasses(store);
     if (welcome.isNode)
@@ -128,18 +135,18 @@ async function handshake(
   onMessage: (message: ToClient) => void,
   signal: AbortSignal | undefined,
   timeoutMs: number,
-): Promise<Pick<ServerLink, "connection" | "welcome">> {
+): Promise<{ connection: Connection; welcome: ServerWelcome }> {
   const timeout = new AbortController();
   const timer = startTimeout(() => timeout.abort(), timeoutMs);
   const forgetSignal = signal && whenAborted(signal, () => timeout.abort());
   try {
     const route = `/v1/stores/${encodeURIComponent(store)}/tasks`;
-    const headers = () => ({
+    const headers = {
       host: "localhost",
-      [PROTOCOL_HEADER]: String(TASK_PROTOCOL),
+      [RELEASE_HEADER]: `${OWN_RELEASE.sharing} ${OWN_RELEASE.release} ${process.pid}`,
       ...(resubmits && { [RESUBMITS_HEADER]: "1" }),
       ...(isExecutable && { [EXECUTABLE_HEADER]: describeExecutable() }),
-    });
+    };
     // Loaded here, because it would add a tenth to the start-up of every pool and worker.
     const { createConnection } = process.getBuiltinModule("node:net");
     const connection = await connect({ path: route, dial: () => createConnection(path), headers }, timeout.signal);
@@ -147,18 +154,16 @@ async function handshake(
       // The server's first message is the welcome.
       let receive = (welcome: unknown) => {
         receive = message => onMessage(message as ToClient);
-        resolve({ connection, welcome: welcome as Welcome });
+        resolve({ connection, welcome: welcome as ServerWelcome });
       };
       connection.read(readJsonLines(message => receive(message)));
       void connection.closed.then(reject);
-      whenAborted(timeout.signal, () => connection.close());
     });
   } catch (error) {
     let what = timeout.signal.aborted ? `the server on ${path} does not respond` : `no server answers on ${path}`;
     if (error instanceof LinkError) {
       what = `the server on ${path} refused the connection: ${error.message}`;
-      if (error.code === "ERR_PLASMID_VERSION")
-        throw new VersionError(what, { store }, "Use the same release of plasmid-store in the client and the server.");
+      if (error.code === "ERR_PLASMID_VERSION") throw new VersionError(what, { store }, SAME_RELEASE);
     }
     throw new NodeUnavailableError(what, { store }, "start one: plasmid serve NAME --workers N --modules DIR");
   } finally {

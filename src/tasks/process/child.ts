@@ -1,27 +1,23 @@
-import { closeSync, existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { closeSync, existsSync, ftruncateSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError, PlatformError, VersionError } from "../../base/errors.ts";
 import { PACKAGE_ROOT } from "../../base/package-root.ts";
-import { STDERR } from "../../base/system/write-all.ts";
-import { timeouts } from "../../base/timeouts.ts";
+import { failure } from "../../native/failure.ts";
+import { symbols } from "../../native/symbols.ts";
+import { mapFile } from "../../runtime/core/ffi.ts";
 import { launchOf } from "../../runtime/process/launch.ts";
 import { isExecutable, isNodeExecutable, sleepSync } from "../../runtime/process/process.ts";
-import { type Subprocess, spawnWithIpc } from "../../runtime/process/subprocess.ts";
-import { nextTurn, now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
+import { closeFile, type Subprocess, spawnWithIpc } from "../../runtime/process/subprocess.ts";
+import { now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { type CreationDefaults, DEFAULTS } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
 import { processText } from "../protocol/failure.ts";
 import { LINK_BYTES, MessageLink } from "../protocol/message-link.ts";
-import {
-  type FromWorker,
-  type Inherited,
-  type OpenMessage,
-  TASK_PROTOCOL,
-  type ToWorker,
-} from "../protocol/messages.ts";
-import { createSharedFile } from "../protocol/shared-file.ts";
+import type { FromWorker, Inherited, OpenMessage, ToWorker } from "../protocol/messages.ts";
+import { canShareWith, describeMismatch, type Release } from "../protocol/release.ts";
+import { STATE_BYTES, WorkerState } from "../protocol/worker-state.ts";
 import { WORKER_EXIT_TIMEOUT_MS, WORKER_STOP_GRACE_MS } from "../timeouts.ts";
 import { BUNDLE_RULE, type Bundle, bundleAt, bundleStartTimeoutMs, ownBundle, SERVER_IN_WORKER } from "./bundle.ts";
 import { flushRelays, logsStreams, type OutputListener, OutputRelay } from "./output-relay.ts";
@@ -56,18 +52,16 @@ export interface WorkerSettings {
   readonly onOutput?: OutputListener | undefined;
   /** Whether workers and actors keep this process alive. Default: true. */
   readonly keepAlive?: boolean | undefined;
-  /** Called when a worker or actor turns out to run 0.7 or earlier, as after a rollback of the package. */
-  readonly onEarlierRelease?: (() => void) | undefined;
 }
 
-const PROGRAM = join(PACKAGE_ROOT, "src", "tasks", "worker", "main.ts");
+const SCRIPT = join("src", "tasks", "worker", "main.ts");
+const PROGRAM = join(PACKAGE_ROOT, SCRIPT);
 
 /**
  * Finds the worker script for task modules in these directories. It must belong to the copy of this package that those
  * modules import, because their tasks register there. A compiled server runs the script by acting as Bun.
  * If one of the paths is a bundle, workers run that instead.
- * @throws PlatformError if a compiled server finds no copy; VersionError if the only copy has no worker script;
- * InvalidArgumentError for several bundles
+ * @throws PlatformError if a compiled server finds no copy; InvalidArgumentError for several bundles
  */
 export function findWorkerProgram(directories: readonly string[]): WorkerProgram {
   const environment: Record<string, string> = isExecutable ? { BUN_BE_BUN: "1" } : {};
@@ -77,13 +71,8 @@ export function findWorkerProgram(directories: readonly string[]): WorkerProgram
     throw new InvalidArgumentError(what, {}, "Start a server for each bundle.");
   }
   if (bundle !== undefined) return { ...bundle, environment: bundle.kind === "bundle" ? environment : {} };
-  const file = findInPackage(directories, join("src", "tasks", "worker", "main.ts"));
-  if (file !== undefined) return { file, environment };
-  const manifest = findInPackage(directories, "package.json");
-  if (manifest !== undefined) {
-    const what = `the copy of plasmid-store in ${dirname(manifest)} has no worker program for task protocol ${TASK_PROTOCOL}`;
-    throw new VersionError(what, {}, "Install the server's release of plasmid-store there.");
-  }
+  const copy = findPackage(directories);
+  if (copy !== undefined) return { file: join(copy, SCRIPT), environment };
   if (!isExecutable) return { file: PROGRAM, environment };
   const where = directories.length === 0 ? "in a --modules directory" : `in ${directories.join(" or ")}`;
   throw new PlatformError(
@@ -96,40 +85,49 @@ export function findWorkerProgram(directories: readonly string[]): WorkerProgram
 /** Search depth for monorepo packages such as `packages/app`, each of which may have its own node_modules. */
 const PACKAGE_LEVELS = 2;
 
-/** Searches above and below these directories for a copy of this package that has `path`. Returns its real path. */
-function findInPackage(directories: readonly string[], path: string): string | undefined {
+/** Searches above and below these directories for a copy of this package. Returns its real path. */
+function findPackage(directories: readonly string[]): string | undefined {
   for (const directory of directories.map(given => realpathSync(given))) {
-    const file = findAbove(directory, path) ?? findBelow(directory, path, PACKAGE_LEVELS);
-    if (file !== undefined) return realpathSync(file);
+    const copy = findAbove(directory) ?? findBelow(directory, PACKAGE_LEVELS);
+    if (copy !== undefined) return realpathSync(copy);
   }
   return undefined;
 }
 
 // Checks node_modules directly, because a compiled executable cannot resolve packages on disk.
-function findIn(directory: string, path: string): string | undefined {
-  const file = join(directory, "node_modules", "plasmid-store", path);
-  return existsSync(file) ? file : undefined;
+function findIn(directory: string): string | undefined {
+  const copy = join(directory, "node_modules", "plasmid-store");
+  return existsSync(join(copy, "package.json")) ? copy : undefined;
 }
 
-function findAbove(directory: string, path: string): string | undefined {
+function findAbove(directory: string): string | undefined {
   const parent = dirname(directory);
-  return findIn(directory, path) ?? (parent === directory ? undefined : findAbove(parent, path));
+  return findIn(directory) ?? (parent === directory ? undefined : findAbove(parent));
 }
 
-function findBelow(directory: string, path: string, levels: number): string | undefined {
+function findBelow(directory: string, levels: number): string | undefined {
   if (levels === 0) return undefined;
   const children = readdirSync(directory, { withFileTypes: true })
     .filter(entry => entry.isDirectory() && entry.name !== "node_modules")
     .map(({ name }) => join(directory, name));
   for (const child of children) {
-    const file = findIn(child, path) ?? findBelow(child, path, levels - 1);
-    if (file !== undefined) return file;
+    const copy = findIn(child) ?? findBelow(child, levels - 1);
+    if (copy !== undefined) return copy;
   }
   return undefined;
 }
 
 export function ownProgram(): WorkerProgram {
   return { file: PROGRAM, ...ownBundle(), environment: {}, args: process.argv.slice(2) };
+}
+
+/** `path` is that of a copy of this package, or of a bundle that contains one. */
+export function foreignWorkerError(path: string, other: Release): VersionError {
+  return new VersionError(
+    `cannot start workers: ${describeMismatch(`the copy of plasmid-store in ${path}`, other, `their host, process ${process.pid}`)}`,
+    {},
+    "Install or bundle the host's release there, or restart the server or pool with that release.",
+  );
 }
 
 /** @throws PlatformError if a worker would be another instance of the application */
@@ -145,10 +143,10 @@ const running = new Set<Child>();
 // Kills all children, after their stop hooks, and waits for them to exit. This process must be the last to close a
 // `last-close` store, because a killed worker cannot remove the store.
 function killRunning(): void {
-  const { stopping = [], others = [] } = Object.groupBy(running, child => (child.hasStopHooks ? "stopping" : "others"));
+  const { stopping = [], others = [] } = Object.groupBy(running, ({ state }) => (state.exitMs ? "stopping" : "others"));
   for (const child of others) child.kill();
   for (const child of stopping) child.send({ stop: true });
-  awaitExits(stopping, timeouts.stopHookMs + WORKER_STOP_GRACE_MS);
+  awaitExits(stopping, Math.max(...stopping.map(({ state }) => state.exitMs)) + WORKER_STOP_GRACE_MS);
   for (const child of stopping) child.kill();
   awaitExits(running, WORKER_EXIT_TIMEOUT_MS);
 }
@@ -178,16 +176,9 @@ function isAlive(pid: number): boolean {
 /** Index of the thread count among the fields after the state in `/proc/PID/stat`. */
 const THREAD_COUNT_FIELD = 16;
 
-interface ChildOptions {
-  readonly onOutput?: OutputListener | undefined;
-  /** Where to create the memory of the link. Default: it has none. */
-  readonly directory?: string;
-  /** A descriptor that the process inherits as fd 3. */
-  readonly file?: number;
-}
-
 /** A worker or actor process, and the link to it. It loads its code at once, and then waits for `open`. */
 export class Child {
+  readonly state: WorkerState;
   readonly #child: Subprocess;
   readonly #link = new MessageLink({
     sendByIpc: message => this.#sendByIpc(message),
@@ -204,21 +195,23 @@ export class Child {
   #isOverdue = false;
   #isEnding = false;
   #ended: Promise<void> | undefined;
-  /** See `onWorkerStop`. */
-  hasStopHooks = false;
+  /** The file of a bundle, until its process has said which release it has. */
+  #unchecked: string | undefined;
+  /** Set if the process was killed because it has another sharing number. */
+  versionError: VersionError | undefined;
 
-  constructor(program: WorkerProgram = ownProgram(), { onOutput, directory, file }: ChildOptions = {}) {
+  constructor(program: WorkerProgram = ownProgram(), onOutput?: OutputListener) {
     checkCanSpawn();
     const { command, cwd, env, inherited } = launchOf(program.file, program.args ?? [], program.kind);
-    const linkFile = directory === undefined ? undefined : this.#attachLink(directory);
-    using _link = { [Symbol.dispose]: () => void (linkFile !== undefined && closeSync(linkFile)) };
-    const descriptors = [file, linkFile].filter(descriptor => descriptor !== undefined);
-    this.#inherited = {
-      ...inherited,
-      protocol: TASK_PROTOCOL,
-      ...(program.sharesPackage && { sharesPackage: true }),
-      ...(linkFile !== undefined && { linkFile: STDERR + descriptors.length }),
-    };
+    // The memory that both processes share. It is in no file system, so a full one or a crash does not matter.
+    const file = symbols().plasmid_memory_file(Buffer.from("plasmid-worker\0"));
+    if (file < 0) throw failure(file);
+    using _file = { [Symbol.dispose]: () => closeFile(file) };
+    ftruncateSync(file, LINK_BYTES + STATE_BYTES);
+    const memory = mapFile(file);
+    this.#link.attach(memory, "host");
+    this.state = new WorkerState(memory, LINK_BYTES);
+    this.#inherited = { ...inherited, ...(program.sharesPackage && { sharesPackage: true }) };
     this.#stderr = new OutputRelay("stderr", onOutput && (lines => onOutput(this.pid, "stderr", lines)));
     const stdout = onOutput !== undefined || logsStreams ? this.#relayStdout(onOutput) : undefined;
     this.#child = spawnWithIpc(command, {
@@ -227,10 +220,10 @@ export class Child {
       env: { ...env, ...program.environment, [WORKER_VARIABLE]: childMark },
       stdout: stdout?.sink,
       stderr: this.#stderr.sink,
-      descriptors,
+      descriptors: [file],
       ipc: this.#link.receive,
       onExit: child => {
-        this.#link.poll();
+        this.#link.close();
         running.delete(this);
         // A finished task may have left a subprocess running on purpose, so an orderly exit spares the group.
         if (!this.#isEnding || child.exitCode !== 0) killGroup(child.pid);
@@ -246,6 +239,10 @@ export class Child {
     if (program.kind !== undefined) this.#startTimer = startTimeout(() => this.#giveUp(), bundleStartTimeoutMs());
     if (running.size === 0) process.off("exit", killRunning).on("exit", killRunning);
     running.add(this);
+    if (program.kind === undefined) return;
+    // This precedes `open`, so the answer comes before the process tries to open the store.
+    this.#unchecked = program.file;
+    this.send({ probe: true });
   }
 
   #relayStdout(onOutput: OutputListener | undefined): OutputRelay {
@@ -258,24 +255,23 @@ export class Child {
     }
   }
 
-  /** Returns the descriptor of the link's memory, or undefined if there is no room. The link also works without it. */
-  #attachLink(directory: string): number | undefined {
-    try {
-      const { file, memory } = createSharedFile(directory, LINK_BYTES);
-      this.#link.attach(memory, "host");
-      return file;
-    } catch {
-      return undefined;
-    }
-  }
-
   #receive(message: object): void {
+    if (this.#unchecked !== undefined && "answered" in message) {
+      this.#checkRelease(this.#unchecked, message as Release);
+      return;
+    }
     if (this.#startTimer !== undefined && "ready" in message) {
       this.#startTimer.cancel();
       this.#startTimer = undefined;
     }
-    if ("hasStopHooks" in message) this.hasStopHooks = true;
     this.#onMessage?.(message as FromWorker);
+  }
+
+  #checkRelease(file: string, release: Release): void {
+    this.#unchecked = undefined;
+    if (canShareWith(release)) return;
+    this.versionError = foreignWorkerError(file, release);
+    this.kill();
   }
 
   /** Tells the process which store to open. Call it in the turn that created the process, or events may be missed. */
@@ -352,12 +348,7 @@ export class Child {
     this.send({ stop: true });
     this.#isEnding = true;
     this.#child.ref();
-    // A task's result can arrive before the `hasStopHooks` message. Wait two event loop turns, so that I/O is polled.
-    await nextTurn();
-    await nextTurn();
-    // Workers of earlier releases ignore `stop`, and exit only when the host disconnects.
-    if (!this.hasEnded && !this.hasStopHooks) this.#child.disconnect();
-    const timer = startTimeout(() => this.kill(), WORKER_STOP_GRACE_MS + (this.hasStopHooks ? timeouts.stopHookMs : 0));
+    const timer = startTimeout(() => this.kill(), WORKER_STOP_GRACE_MS + this.state.exitMs);
     await this.#child.exited;
     timer.cancel();
     await this.#outputEnded;

@@ -7,7 +7,7 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 import { mainFile } from "../../runtime/process/process.ts";
 import { wyhash } from "../../runtime/values/hash.ts";
 
-/** Its value is the host's pid, then the command line hashes of all hosts above this process. Older hosts set "1". */
+/** Its value is the host's pid, then the command line hashes of all hosts above this process. */
 export const WORKER_VARIABLE = "PLASMID_TASK_WORKER";
 
 /**
@@ -25,8 +25,7 @@ const ownCommand = wyhash([process.execPath, mainFile(), ...process.argv].join("
  * such a module under `if (!isWorker)`. Unlike `import.meta.main`, that also works under PM2 and in a bundle.
  */
 export const isWorker: boolean =
-  mark !== undefined &&
-  (hostCommands.length === 0 || hostPid === String(process.ppid) || process.argv0.endsWith(WORKER_SUFFIX));
+  mark !== undefined && (hostPid === String(process.ppid) || process.argv0.endsWith(WORKER_SUFFIX));
 
 /** The value of `WORKER_VARIABLE` for the children of this process. */
 export const childMark: string = [process.pid, ...hostCommands, ownCommand].join(":");

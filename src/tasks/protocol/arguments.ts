@@ -1,15 +1,36 @@
 import { attempt } from "../../base/attempt.ts";
 import { LockTimeoutError, StoreDestroyedError } from "../../base/errors.ts";
+import { isStoredError } from "../../codec/wire/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import type { EncodedCopy } from "../../object/encoded.ts";
 import { ObjectRef } from "../../object/ref.ts";
-import { type GatedStore, gateOf, inspectorOf, pendingOf, refsOf, storeOfRef } from "../../store/access.ts";
+import { type GatedStore, gateOf, inspectorOf, pendingOf, refsOf, storeOfRef, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
+import { OVERFLOWS } from "../../store/wait/wait-options.ts";
+import { ARGUMENT_SPACE_TIMEOUT_MS } from "../timeouts.ts";
 import type { TaskCall } from "./task-call.ts";
+
+/** An encoded failure is longer than this, and has `failedTask` in this prefix. */
+const HEAD_BYTES = 64;
 
 /** An argument list for a call: the list itself, a copy of it, or its object if it is stored already. */
 export type ListSource = readonly unknown[] | EncodedCopy | ObjectRef;
+
+/** The options of a put of arguments. Many puts share them, because creating them would slow down every small call. */
+export class ArgumentsWait {
+  readonly controller = new AbortController();
+  readonly signal = this.controller.signal;
+  readonly timeout = ARGUMENT_SPACE_TIMEOUT_MS;
+  readonly [OVERFLOWS] = true;
+
+  constructor(readonly isBare = false) {}
+}
+
+/** Stores the arguments of a call or an actor's constructor, waiting for space if needed. */
+export function putArguments(store: Store, args: unknown, wait = new ArgumentsWait()): ObjectRef | Promise<ObjectRef> {
+  return valuesOf(store).writer.putWhenFits(args, wait);
+}
 
 /** Replaces the arguments that are refs with their values. Nested refs stay refs. The signal aborts the wait. */
 export async function resolveArguments(
@@ -36,10 +57,20 @@ export function outcomeOf<T>(
 ): { readonly value: T } | { readonly error: unknown } | undefined {
   if (timeoutMs === 0 && isPending(store, ref)) return undefined;
   try {
-    return { value: store.getSync(ref, timeoutMs === 0 ? undefined : { timeoutMs }) };
+    return { value: store.getSync(ref, timeoutMs === 0 ? undefined : { timeout: timeoutMs }) };
   } catch (error) {
     if (error instanceof LockTimeoutError || isPending(store, ref)) throw error;
     return { error };
+  }
+}
+
+/** The error of a failed call's result. Returns undefined for other objects, as a rule without decoding them. */
+export function errorIn(store: Store, ref: ObjectRef): unknown {
+  if (store.closed || !inspectorOf(store).headOf(ref, HEAD_BYTES).includes("failedTask")) return undefined;
+  try {
+    return void store.peek(ref);
+  } catch (error) {
+    return isStoredError(error) ? error : undefined;
   }
 }
 
@@ -82,13 +113,7 @@ export function pendingRefs(store: GatedStore, args: readonly unknown[]): Object
   return args.filter(arg => arg instanceof ObjectRef && isPending(store, arg)) as ObjectRef[];
 }
 
-/** Waits until all pending arguments are ready, without reading them. The signal aborts the wait. */
-export async function awaitArguments(store: GatedStore, args: readonly unknown[], signal: AbortSignal): Promise<void> {
-  const pending = pendingRefs(store, args);
-  if (pending.length > 0) await store.wait(pending, { signal });
-}
-
-/** Frees a call's argument list. Left to eviction, it would keep the objects that it refers to alive. */
+/** Frees a call's argument list. It would otherwise keep the objects that it refers to alive until a collection. */
 export function freeArguments(store: GatedStore, args: ObjectRef): void {
   gateOf(store).run(
     store => store.closed || store.free(args),

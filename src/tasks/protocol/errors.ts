@@ -12,8 +12,16 @@ export interface TaskPlace {
   readonly node?: string | undefined;
 }
 
-function setPlace(error: PlasmidError, { task, pid, node }: TaskPlace): void {
-  storedError(Object.assign(error, { task, pid }, node !== undefined && { node }));
+/** The failure of a call, which is stored in place of its result. */
+abstract class CallError extends PlasmidError implements TaskPlace {
+  declare readonly task: string;
+  declare readonly pid: number;
+  declare readonly node?: string | undefined;
+
+  constructor(code: string, what: string, { task, pid, node }: TaskPlace, options?: ErrorOptions) {
+    super(code, what, options);
+    storedError(Object.assign(this, { task, pid }, node !== undefined && { node }));
+  }
 }
 
 /**
@@ -24,28 +32,20 @@ function setPlace(error: PlasmidError, { task, pid, node }: TaskPlace): void {
  * await pool.get(divide.submit(1, 0)); // throws a TaskError
  * ```
  */
-export class TaskError extends PlasmidError implements TaskPlace {
+export class TaskError extends CallError {
   declare readonly code: "ERR_PLASMID_TASK";
-  declare readonly task: string;
-  declare readonly pid: number;
-  declare readonly node?: string | undefined;
 
   constructor(what: string, place: TaskPlace, cause?: unknown) {
-    super("ERR_PLASMID_TASK", what, { cause });
-    setPlace(this, place);
+    super("ERR_PLASMID_TASK", what, place, { cause });
   }
 }
 
 /** A worker died before finishing its task. Only `idempotent` tasks are retried after that. */
-export class WorkerDiedError extends PlasmidError implements TaskPlace {
+export class WorkerDiedError extends CallError {
   declare readonly code: "ERR_PLASMID_WORKER_DIED";
-  declare readonly task: string;
-  declare readonly pid: number;
-  declare readonly node?: string | undefined;
 
   constructor(what: string, place: TaskPlace) {
-    super("ERR_PLASMID_WORKER_DIED", what);
-    setPlace(this, place);
+    super("ERR_PLASMID_WORKER_DIED", what, place);
   }
 }
 
@@ -53,15 +53,11 @@ export class WorkerDiedError extends PlasmidError implements TaskPlace {
  * An actor's process or node was lost before the call returned. The call may have partly run. Create the actor again, or
  * give it `restarts`. If a restart has failed, `cause` is what the constructor threw.
  */
-export class ActorDiedError extends PlasmidError implements TaskPlace {
+export class ActorDiedError extends CallError {
   declare readonly code: "ERR_PLASMID_ACTOR_DIED";
-  declare readonly task: string;
-  declare readonly pid: number;
-  declare readonly node?: string | undefined;
 
   constructor(what: string, place: TaskPlace, cause?: unknown) {
-    super("ERR_PLASMID_ACTOR_DIED", what, { cause });
-    setPlace(this, place);
+    super("ERR_PLASMID_ACTOR_DIED", what, place, { cause });
   }
 }
 
@@ -94,28 +90,36 @@ export class TaskQueueFullError extends PlasmidError {
 }
 
 /** The task was cancelled or exceeded its `timeout`. */
-export class TaskCancelledError extends PlasmidError implements TaskPlace {
+export class TaskCancelledError extends CallError {
   declare readonly code: "ERR_PLASMID_TASK_CANCELLED";
-  declare readonly task: string;
-  declare readonly pid: number;
-  declare readonly node?: string | undefined;
 
   constructor(what: string, place: TaskPlace) {
-    super("ERR_PLASMID_TASK_CANCELLED", what);
-    setPlace(this, place);
+    super("ERR_PLASMID_TASK_CANCELLED", what, place);
+  }
+}
+
+/**
+ * A pool was closed or an actor was disposed of, and `count` calls did not finish in time. They were cancelled, and the
+ * pool or actor has stopped. Await the calls first, or pass `timeout` or `drain: false` to `close`.
+ */
+export class UnfinishedCallsError extends PlasmidError {
+  declare readonly code: "ERR_PLASMID_UNFINISHED_CALLS";
+  /** The number of calls that were cancelled. */
+  readonly count: number;
+
+  constructor(count: number, what: string, advice: string) {
+    const calls = count === 1 ? "1 unfinished call was" : `${count} unfinished calls were`;
+    super("ERR_PLASMID_UNFINISHED_CALLS", `${calls} cancelled, because ${what}. ${advice}`);
+    this.count = count;
   }
 }
 
 /** A worker imported the task's module, but the module does not define the task. Define tasks at the top level. */
-export class TaskUnknownError extends PlasmidError implements TaskPlace {
+export class TaskUnknownError extends CallError {
   declare readonly code: "ERR_PLASMID_TASK_UNKNOWN";
-  declare readonly task: string;
-  declare readonly pid: number;
-  declare readonly node?: string | undefined;
 
   constructor(what: string, place: TaskPlace, cause?: unknown) {
-    super("ERR_PLASMID_TASK_UNKNOWN", what, { cause });
-    setPlace(this, place);
+    super("ERR_PLASMID_TASK_UNKNOWN", what, place, { cause });
   }
 }
 
@@ -128,4 +132,5 @@ nameErrors({
   WorkerDiedError,
   TaskCancelledError,
   TaskUnknownError,
+  UnfinishedCallsError,
 });

@@ -1,4 +1,3 @@
-import { warnOnce } from "../../base/arguments.ts";
 import {
   DirectoryUnavailableError,
   InvalidArgumentError,
@@ -8,6 +7,8 @@ import {
   StoreFullError,
   VersionError,
 } from "../../base/errors.ts";
+import { errorChainText, truncateMiddle } from "../../base/text/error-chain.ts";
+import { warnOnce } from "../../base/warnings.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import { encodableError } from "../../codec/encodable-error.ts";
 import { storedError } from "../../codec/wire/errors.ts";
@@ -30,7 +31,6 @@ import {
   TaskUnknownError,
   WorkerDiedError,
 } from "./errors.ts";
-import { wasNameTaken, wasRequested } from "./older-failures.ts";
 
 /** The cluster node of this process, if it is a node's server, worker or actor. */
 export const thisNode: { name: string | undefined } = { name: undefined };
@@ -43,8 +43,9 @@ const KINDS = {
   unknown: TaskUnknownError,
 } as const;
 
-/** Errors with which a host rejects a request. The client rethrows them with the same class. */
+/** Errors with which a host rejects a request. The client rethrows them with the first class that matches. */
 const REFUSALS = {
+  nameTaken: ActorNameTakenError,
   invalid: InvalidArgumentError,
   directory: DirectoryUnavailableError,
   node: NodeUnavailableError,
@@ -73,25 +74,21 @@ export interface FailureData extends TaskPlace {
   readonly kind: keyof typeof KINDS | "lost" | Refusal;
   readonly message: string;
   readonly cause?: unknown;
-  /** Set in a refusal. A taken actor name has the kind "invalid", because earlier clients know no other. */
-  readonly isNameTaken?: boolean;
   /** See `requestedErrors`. */
   readonly isRequested?: boolean | undefined;
 }
 
 /** @internal Throws the error of a stored failure. Encoded data refers to this function by name. */
 export function failedTask(data: FailureData): never {
-  const { kind, message: text, task: key, pid, node, cause, isNameTaken, isRequested } = data;
+  const { kind, message: text, task: key, pid, node, cause, isRequested } = data;
   const task = withoutFingerprints(key);
   const message = text.replaceAll(key, () => task);
   if (kind === "lost") throw storedError(new ObjectLostError(message, {}, "Submit the task again."));
   // The message already includes its advice.
-  if (kind === "invalid" && (isNameTaken ?? wasNameTaken(message)))
-    throw storedError(new ActorNameTakenError(message, {}, ""));
   if (Object.hasOwn(REFUSALS, kind)) throw storedError(new REFUSALS[kind as Refusal](message, {}, ""));
   const Failure = Object.hasOwn(KINDS, kind) ? KINDS[kind as keyof typeof KINDS] : TaskError;
   const error = new Failure(message, { task, pid, node }, cause);
-  if (isRequested ?? wasRequested(kind, message)) requestedErrors.add(error);
+  if (isRequested) requestedErrors.add(error);
   throw error;
 }
 
@@ -102,7 +99,7 @@ export class Failure {
   readonly thrown: string | undefined;
 
   constructor(data: FailureData, thrown?: string) {
-    this.data = { ...withNode(data), isRequested: data.isRequested === true };
+    this.data = withNode(data);
     this.thrown = thrown;
   }
 
@@ -131,7 +128,7 @@ function withNode(data: FailureData): FailureData {
 
 const MAX_SHORT_MESSAGE_LENGTH = 1000;
 
-/** A failure as text, for display. `stack` is that of the thrown error, if it has one. */
+/** A failure as text, for display. `stack` is that of the thrown error, followed by its causes. */
 export interface ErrorText {
   readonly message: string;
   readonly stack: string | null;
@@ -142,21 +139,11 @@ export interface ErrorText {
 const MAX_ERROR_TEXT_LENGTH = 2048;
 
 export function errorTextOf({ data: { message, task, cause }, thrown }: Failure): ErrorText {
-  // Read the own data property, because a getter could throw.
-  const stack: unknown = Error.isError(cause) && Object.getOwnPropertyDescriptor(cause, "stack")?.value;
   return {
-    message: truncated(message.replaceAll(task, withoutFingerprints)),
-    stack: typeof stack === "string" ? truncated(stack) : null,
-    thrown: thrown && truncated(thrown),
+    message: truncateMiddle(message.replaceAll(task, withoutFingerprints), MAX_ERROR_TEXT_LENGTH),
+    stack: Error.isError(cause) ? errorChainText(cause, MAX_ERROR_TEXT_LENGTH) : null,
+    thrown: thrown && truncateMiddle(thrown, MAX_ERROR_TEXT_LENGTH),
   };
-}
-
-/** Cuts out the middle, because a stack ends with its frames, and a crash report with the last output. */
-function truncated(text: string): string {
-  if (text.length <= MAX_ERROR_TEXT_LENGTH) return text;
-  const half = MAX_ERROR_TEXT_LENGTH / 2;
-  // Copy the slices, which would otherwise retain the whole string.
-  return Buffer.from(`${text.slice(0, half)}…${text.slice(1 - half)}`).toString();
 }
 
 function describeThrown(thrown: unknown): string {
@@ -186,8 +173,7 @@ export function failureOf(error: unknown, given: TaskPlace): Failure {
 export function requestFailure(error: unknown, place: TaskPlace): Failure {
   const kind = (Object.keys(REFUSALS) as Refusal[]).find(kind => error instanceof REFUSALS[kind]);
   if (kind === undefined) return failureOf(error, place);
-  const isNameTaken = error instanceof ActorNameTakenError;
-  return new Failure({ kind, message: (error as Error).message, ...place, isNameTaken });
+  return new Failure({ kind, message: (error as Error).message, ...place });
 }
 
 /** Returns the error message for a cancelled task. Pass `timeoutMs` if the task was cancelled for exceeding it. */
@@ -224,7 +210,7 @@ function reject(store: Store, result: ObjectRef, failure: Failure): void {
     outcome = attempt(store, result, stored);
   }
   // Copy the error, because the next task may reuse one of its buffers.
-  if (outcome === "full") void retryLater(store, result, stored, valuesOf(store).codec.encodeCopy(stored));
+  if (outcome === "full") void retryLater(store, result, stored, valuesOf(store).codec.encoder.encodeCopy(stored));
 }
 
 function attempt(
@@ -256,6 +242,6 @@ async function retryLater(store: Store, result: ObjectRef, failure: Failure, cop
   if (outcome === "done" || (await retry(failure.short)) !== "full") return;
   const text = () =>
     `A full store has no space for an error, so its caller gets an ObjectLostError: ${failure.short.data.message}`;
-  warnOnce("lost error", text, "PLASMID_ERROR_LOST");
+  warnOnce("PLASMID_ERROR_LOST", "", text);
   pendingOf(store).fail(result, Code.LOST);
 }

@@ -29,7 +29,7 @@ const MAX_CHARACTER_BYTES = 4;
 /** The words of a ring's header. The sender writes the first, and the receiver the others, in another cache line. */
 const Word = { WRITTEN: 0, READ: 16, IS_POLLED: 17, IPC_READ: 18 } as const;
 
-/** Makes the receiver read its ring. It goes only to a peer that uses the shared memory, so not to earlier releases. */
+/** Makes the receiver read its ring. It goes only to a peer that uses the shared memory. */
 interface Doorbell {
   /** The number of other messages that the link has sent over IPC. */
   readonly doorbell: number;
@@ -68,7 +68,7 @@ export class MessageLink implements Pollable {
     this.#ends = ends;
   }
 
-  /** Adds the shared memory, without which the link uses only IPC. */
+  /** Adds the shared memory. Until then, the link uses only IPC. */
   attach(memory: ArrayBufferLike, side: "host" | "worker"): void {
     this.#outgoing = ringAt(memory, side === "host" ? 0 : 1);
     this.#incoming = ringAt(memory, side === "host" ? 1 : 0);
@@ -107,7 +107,14 @@ export class MessageLink implements Pollable {
     if (this.#incoming !== undefined) Atomics.store(this.#incoming.words, Word.IS_POLLED, isPolled ? 1 : 0);
   }
 
-  /** Delivers the ring's messages. Also call it when the peer exits, as it may not have rung the doorbell yet. */
+  /** Call when the peer has exited. Delivers its last messages, for which it may not have rung the doorbell. */
+  close(): void {
+    this.poll();
+    poller.remove(this);
+    this.#incoming = undefined;
+  }
+
+  /** Delivers the ring's messages. */
   poll(): boolean {
     const ring = this.#incoming;
     if (ring === undefined || Atomics.load(ring.words, Word.WRITTEN) === this.#read) return false;

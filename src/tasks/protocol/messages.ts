@@ -3,35 +3,26 @@
  * process or over a connection to a server. Arguments and results travel through the store.
  */
 
+import type { WarningCode } from "../../base/warnings.ts";
 import { REF_WORDS, type RefId } from "../../native/ref-id.ts";
-import { shareId } from "../../native/unshared-ids.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Message } from "../../rpc/dispatch.ts";
 import * as is from "../../rpc/schema.ts";
-import protocol from "../protocol.json" with { type: "json" };
 import type { Relocation } from "./definitions.ts";
 import type { ErrorText } from "./failure.ts";
+import type { Release } from "./release.ts";
+import type { TraceEvent } from "./trace.ts";
 
-/**
- * The version of these messages, of `WorkerState`, and of the values that tasks put into the store. Increment it for
- * any change that an earlier release would misread. It lives in a JSON file so that a host can read the version of
- * another copy of the package without running that copy's code.
- */
-export const TASK_PROTOCOL: number = protocol.version;
-
-/** The first release with tasks sent no protocol version. A peer that sends none is assumed to use this one. */
-export const UNDECLARED_PROTOCOL = 1;
-
-/** The request header in which a client sends its `TASK_PROTOCOL` to a server. */
-export const PROTOCOL_HEADER = "plasmid-task-protocol";
+/** The request header in which a client introduces itself to a server: `SHARING RELEASE PID`. See `Release`. */
+export const RELEASE_HEADER = "plasmid-release";
 
 /**
  * The request header with which a client announces that it submits its `isResubmittable` tasks again after the server
- * has stopped. The server then leaves their results pending. Earlier releases ignore it, and those results are lost.
+ * has stopped. The server then leaves their results pending.
  */
 export const RESUBMITS_HEADER = "plasmid-task-resubmits";
 
-/** The request header in which a compiled client sends its `ClientExecutable`: `VERSION BUILT_AT`. Earlier releases ignore it. */
+/** The request header in which a compiled client sends its `ClientExecutable`: `VERSION BUILT_AT`. */
 export const EXECUTABLE_HEADER = "plasmid-task-executable";
 
 /** The version of a compiled program, and its file's mtime in milliseconds since the Unix epoch. */
@@ -49,12 +40,6 @@ export function isResubmittable({ idempotent, retries }: JobOptions): boolean {
 export type RefWords = readonly [slot: number, a: number, b: number, c: number, d: number];
 
 export function wordsOf(ref: RefId): RefWords {
-  shareId(ref);
-  return wordsOfArgument(ref);
-}
-
-/** Like `wordsOf`, for a ref that is also in the call's argument list. Storing that has shared its id if necessary. */
-export function wordsOfArgument(ref: RefId): RefWords {
   return [ref.slot, ref.a, ref.b, ref.c, ref.d];
 }
 
@@ -75,7 +60,7 @@ export const RunFlag = {
   OUTLIVES: 8,
   /** The task may have to be killed, so no other task runs while it does, even if one of them is blocked. */
   ALONE: 16,
-  /** The caller waits for the task's report, so the worker sends it at once. See `TaskCall.onEnd`. */
+  /** The caller or another job waits for the task's report, so the worker sends it at once. */
   AWAITED: 32,
   /** The task does not start while another task's function is running. The host takes it back if that one blocks. */
   APART: 64,
@@ -91,7 +76,7 @@ export interface NamedTask {
   readonly each?: boolean | undefined;
   /** Path of a bundle to import instead of `module`, if the worker's machine lacks that version of the module. */
   readonly file?: string;
-  /** Set if the submitter has the module under another path. Earlier releases ignore it. */
+  /** Set if the submitter has the module under another path. */
   readonly relocation?: Relocation | undefined;
 }
 
@@ -130,25 +115,20 @@ export interface OpenMessage extends Welcome {
   /** The host's pid. */
   readonly parent: number;
   /** Whether to forward console output, because clients do not share the host's stdout and stderr. */
-  readonly forwardsLines?: boolean;
+  readonly forwardsLines: boolean;
   /** See `OpenOptions`. */
   readonly code: boolean;
-  /** See `OpenOptions`. Earlier releases neither send nor read it. */
-  readonly gc?: string;
-  /** See `OpenOptions`. Earlier releases neither send nor read it. */
+  /** See `OpenOptions`. */
+  readonly gc: string;
+  /** See `OpenOptions`. */
   readonly polling?: boolean;
-  /**
-   * The paths within which the worker may import the modules of automatic names, or true for anywhere. Earlier releases
-   * neither send nor read it.
-   */
-  readonly modules?: readonly string[] | true;
-  /** Set if the host handles `returnsQueue`. Earlier releases neither send nor read it. */
-  readonly takesBack?: boolean;
-  /** The name of the host's node, in a cluster. Earlier releases neither send nor read it. */
+  /** The paths within which the worker may import the modules of automatic names, or true for anywhere. */
+  readonly modules: readonly string[] | true;
+  /** The name of the host's node, in a cluster. */
   readonly node?: string | undefined;
 }
 
-/** Host state that a worker cannot get from its command line or environment. Earlier releases ignore it. */
+/** Host state that a worker cannot get from its command line or environment. */
 export interface Inherited {
   /** The modules that the host preloaded, as specifiers relative to the directory in which the worker starts. */
   readonly preloads: readonly string[];
@@ -156,12 +136,8 @@ export interface Inherited {
   readonly cwd?: string | undefined;
   /** The host's `BUN_OPTIONS`. The worker sets it only after startup, so that Bun does not apply the flags twice. */
   readonly bunOptions?: string | undefined;
-  /** The host's `TASK_PROTOCOL`, for a bundle to check, since the host cannot read the bundle's own. */
-  readonly protocol?: number;
   /** All modules get the worker's copy of this package, because they may belong to several releases of an application. */
   readonly sharesPackage?: true;
-  /** The inherited descriptor of the memory of the `MessageLink`. Earlier releases neither send nor read it. */
-  readonly linkFile?: number | undefined;
 }
 
 /** Locates an actor's class. */
@@ -179,13 +155,14 @@ export interface ActorMessage extends ActorSource {
   readonly made: RefWords;
   readonly concurrency: number;
   readonly isRestart: boolean;
-  // Earlier releases neither send nor read the fields below.
   /** The actor's number on its host. */
-  readonly number?: number;
-  readonly assignment?: Assignment;
+  readonly number: number;
+  readonly assignment: Assignment;
   readonly relocation?: Relocation | undefined;
   /** The callers are on other nodes, and so learn of results only through `called`. */
-  readonly reportsAtOnce?: boolean;
+  readonly reportsAtOnce: boolean;
+  /** The host has a journal, and so wants `threw`. */
+  readonly reportsErrors: boolean;
 }
 
 /** How an actor runs. It travels with the actor's job. */
@@ -195,14 +172,14 @@ export const isActorPlan = is.object({
   concurrency: is.where(is.count, count => count > 0),
   detached: is.boolean,
   usedRestarts: is.count,
-  /** For messages. Release 0.5 neither sends nor reads these. */
+  /** For messages. */
   name: is.optional(is.string),
   id: is.optional(is.string),
   /** An earlier instance has been constructed. */
   isRestart: is.boolean,
 });
 
-/** The names under which an actor has a method, or may get one. Releases before 0.7 neither send nor read them. */
+/** The names under which an actor has a method, or may get one. */
 export type ActorMembers = is.Shape<typeof isActorMembers>;
 export const isActorMembers = is.object({
   names: is.array(is.string),
@@ -219,10 +196,10 @@ export const isActorStatus = is.object({
   members: is.optional(isActorMembers),
 });
 
-/** What an actor's process writes into `made`. Earlier releases write `true`. */
+/** What an actor's process writes into `made`. */
 export interface ActorTraits {
   /** See `ActorId`. */
-  readonly hasWith?: boolean;
+  readonly hasWith: boolean;
   readonly members?: ActorMembers | undefined;
   /** Whether the actor has a dispose method, and so needs a `dispose` message before its process is stopped. */
   readonly isDisposable?: boolean;
@@ -235,8 +212,7 @@ export const isActorDetails = is.object({
   module: is.string,
   /** True until the constructor has returned. */
   isStarting: is.boolean,
-  /** For a detached actor, its module's version when its process started. `version` holds only the relative hash. */
-  fullVersion: is.optional(is.string),
+  /** For a detached actor, its module's version when its process started. */
   version: is.optional(is.string),
   /** See `ActorInfo`. */
   isOutdated: is.boolean,
@@ -277,11 +253,10 @@ export interface Welcome {
   readonly isNode: boolean;
   /** Set if the host is starting, and has not joined its cluster yet. */
   readonly isJoining?: boolean;
-  /** Set if the host knows `ActorRequest.placement`. Earlier releases would ignore that. */
-  readonly placesActors?: boolean;
-  /** See `PoolClient.isLocal`. */
-  readonly isLocal?: boolean | undefined;
 }
+
+/** A server's first message to a client. */
+export interface ServerWelcome extends Welcome, Release {}
 
 /** Lines that a task or an actor has written to the console. */
 export interface Printed {
@@ -297,14 +272,14 @@ export interface HostEvents {
   ended: { ended: number; failed?: number };
   /**
    * The number of the client's tasks that are assigned to workers or other nodes. From now on, the client may exceed
-   * its `queue` option by `allowance` calls, if that is set. Earlier releases ignore it.
+   * its `queue` option by `allowance` calls, if that is set.
    */
   running: { running: number; allowance?: number };
   /** The server is shutting down: it cancels queued tasks, and disconnects when the running ones have finished. */
   stopping: { stopping: true };
   printed: Printed;
-  /** For the client to emit. Releases before 0.6 ignore it. */
-  warning: { warning: string; code: string };
+  /** For the client to emit. */
+  warning: { warning: string; code: WarningCode };
 }
 
 /** Messages from a host to the process of an actor. */
@@ -319,10 +294,10 @@ export interface ActorCommands {
 /** Messages from a host to any child process. */
 export interface WorkerCommands extends ActorCommands, Pick<HostEvents, "taken"> {
   /** Always the first message. */
-  open: { open: OpenMessage; inherited?: Inherited };
-  /** Asks for an `answered` message, which shows that no task blocks the thread. Earlier releases ignore it. */
+  open: { open: OpenMessage; inherited: Inherited };
+  /** Asks for an `answered` message, which shows that no task blocks the thread, and which release it runs. */
   probe: { probe: true };
-  /** Runs the stop hooks, and exits. Earlier releases ignore it, and exit when the host disconnects. */
+  /** Runs the stop hooks, and exits. */
   stop: { stop: true };
   /** Starts jobs. `run` includes the ref to each job's first result; `more` has the rest for jobs with several. */
   run: {
@@ -331,7 +306,7 @@ export interface WorkerCommands extends ActorCommands, Pick<HostEvents, "taken">
     /** From a server, the files that the worker must find once it has imported these modules. See `stale`. */
     stamps?: Readonly<Record<string, readonly Stamp[]>>;
     more?: readonly (readonly [job: number, results: readonly RefWords[]])[];
-    /** By job number, for retries and jobs with resources. Earlier releases neither send nor read it. */
+    /** By job number, for retries and jobs with resources. */
     assignments?: Readonly<Record<number, Assignment>>;
   };
 }
@@ -352,8 +327,6 @@ const jobOptions = is.object({
   /** Maximum number of retries. */
   retries: is.count,
   timeoutMs: is.optional(is.count),
-  /** Only in messages: see `sentOptions`. */
-  beforeYield: is.optional(is.object({ idempotent: is.boolean, retries: is.count })),
   retryDelayMs: is.optional(is.count),
   /** The caller may cancel the call through a signal, which stops it by force if necessary. */
   hasSignal: is.optional(is.boolean),
@@ -365,20 +338,6 @@ const jobOptions = is.object({
   resources: is.optional(is.record(is.where(is.number, amount => amount > 0))),
 });
 export const isJobOptions: is.Schema<JobOptions> = jobOptions;
-
-/** Hides a generator's retries from hosts of 0.3, which would also run it again after it has yielded values. */
-export function sentOptions(options: JobOptions, isStream: boolean | undefined): JobOptions {
-  if (!isStream) return options;
-  const { idempotent, retries } = options;
-  return { ...options, idempotent: false, retries: 0, beforeYield: { idempotent, retries } };
-}
-
-/** The inverse of `sentOptions`. */
-export function receivedOptions(options: JobOptions): JobOptions {
-  if (options.beforeYield === undefined) return options;
-  const { beforeYield, ...rest } = options;
-  return { ...rest, idempotent: beforeYield.idempotent, retries: beforeYield.retries };
-}
 
 /** A client's call of a task. See `NamedTask` and `TaskCall` for the fields. */
 export type SubmitMessage = Omit<
@@ -402,7 +361,6 @@ const isSubmit = is.object({
   each: is.optional(is.boolean),
   stream: is.optional(is.boolean),
   consumes: is.optional(is.boolean),
-  directRefs: is.optional(is.count),
   args: isRefWords,
   results: is.array(isRefWords, 1, MAX_RESULTS),
   options: isJobOptions,
@@ -449,10 +407,9 @@ const isActorRequest = is.object({
   placement: is.optional(
     is.object({ options: isJobOptions, needs: is.optional(is.array(isRefWords)), near: is.optional(isRefWords) }),
   ),
-  answer: isRefWords,
 });
 
-/** See `MethodCall`. Earlier releases neither send nor read `caller` and `needs`. */
+/** See `MethodCall`. */
 const isActorCall = is.object({
   actor: isActorAddress,
   method: is.string,
@@ -464,8 +421,36 @@ const isActorCall = is.object({
   needs: is.optional(is.array(isRefWords)),
 });
 
+/** The reply to a lookup. */
+export interface FoundActor extends ActorId {
+  readonly details: ActorDetails;
+}
+
+/** What a client can ask its host, each with what the question is about. See `TaskHost.answers`. */
+const SUBJECTS = {
+  findActor: is.string,
+  listActors: is.absent,
+  trace: is.absent,
+  countRunning: is.count,
+  countCalls: is.object({ max: is.count, isAll: is.boolean }),
+  endActor: is.object({ actor: isActorAddress as is.Schema<ActorAddress>, waitMs: is.count }),
+};
+
+export type Question = keyof typeof SUBJECTS;
+export type Subject<Q extends Question> = is.Infer<(typeof SUBJECTS)[Q]>;
+
+export interface Answers {
+  findActor: FoundActor | undefined;
+  listActors: ActorInfo[];
+  trace: TraceEvent[];
+  countRunning: number;
+  /** Undefined if the server is stopping, unless `isAll`. */
+  countCalls: number | undefined;
+  endActor: number;
+}
+
 export interface Unhurried {
-  /** The server may delay its `taken` and `ended` counts, in order to send fewer. Earlier releases ignore it. */
+  /** The server may delay its `taken` and `ended` counts, in order to send fewer. */
   isUnhurried?: true | undefined;
 }
 
@@ -481,19 +466,9 @@ export interface ClientRequests {
   gate: { gate: string; goesOn: boolean };
   /** Sent only by the host's child processes. `job` is the job that printed the output. */
   printed: Printed & { job?: number };
-  createActor: { createActor: ActorRequest };
-  /** The reply is a `FoundActor`, or null. */
-  findActor: { findActor: string; answer: RefWords };
-  /** The reply is a list of `ActorInfo`s. Earlier releases, which disconnect on an unknown request, see a lookup. */
-  listActors: { listActors: true; findActor: ""; answer: RefWords };
-  /** The reply is true while any of the client's tasks or subtasks is unfinished. Earlier releases see a lookup. */
-  hasTasks: { hasTasks: true; findActor: ""; answer: RefWords };
-  /** The reply is `TaskHost.countRunning` for this parent job. Earlier releases see a lookup. */
-  countRunning: { countRunning: number; findActor: ""; answer: RefWords };
-  /** The reply is a list of `TraceEvent`s. */
-  trace: { trace: true; answer: RefWords };
   callActor: Unhurried & { callActor: Omit<is.Shape<typeof isActorCall>, "actor"> & { actor: ActorAddress } };
-  endActor: { endActor: ActorAddress; answer: RefWords };
+  createActor: { createActor: ActorRequest; answer: RefWords };
+  ask: { ask: Question; about: unknown; answer: RefWords };
 }
 
 const isUnhurried = is.optional(is.oneOf(true));
@@ -504,27 +479,21 @@ export const isClientRequest = is.tagged<ClientRequests>({
   cancel: is.object({ cancel: isRefWords }),
   gate: is.object({ gate: is.string, goesOn: is.boolean }),
   printed: is.never,
-  createActor: is.object({ createActor: isActorRequest }),
-  findActor: is.object({ findActor: is.string, answer: isRefWords }),
-  listActors: is.object({ listActors: is.oneOf(true), findActor: is.oneOf(""), answer: isRefWords }),
-  hasTasks: is.object({ hasTasks: is.oneOf(true), findActor: is.oneOf(""), answer: isRefWords }),
-  countRunning: is.object({ countRunning: is.number, findActor: is.oneOf(""), answer: isRefWords }),
-  trace: is.object({ trace: is.oneOf(true), answer: isRefWords }),
-  callActor: is.object({
-    callActor: isActorCall,
-    isUnhurried,
-  }),
-  endActor: is.object({ endActor: isActorAddress, answer: isRefWords }),
+  callActor: is.object({ callActor: isActorCall, isUnhurried }),
+  createActor: is.object({ createActor: isActorRequest, answer: isRefWords }),
+  ask: is.where(
+    is.object({ ask: is.oneOf(...(Object.keys(SUBJECTS) as Question[])), about: is.anything, answer: isRefWords }),
+    ({ ask, about }) => SUBJECTS[ask](about),
+  ),
 });
 
 /** Status messages from a child process to its host. */
 export interface WorkerReports {
-  /** Releases up to 0.7 do not send `sharesIds`, because they never call `shareId`. */
-  ready: { ready: true; sharesIds?: true };
+  ready: { ready: true };
   /**
    * `ms` is the time since the previous report, `rss` the process's private memory in bytes. A server's workers add the
    * `errors` of failed jobs, by job number. `sizes` has the bytes of large results. With `returnsQueue`, the worker waits
-   * for the host to take back its queued jobs. Earlier releases neither send nor read these two.
+   * for the host to take back its queued jobs.
    */
   done: {
     done: PackedReports;
@@ -539,17 +508,17 @@ export interface WorkerReports {
   isFull: { isFull: boolean };
   /** Calls that an actor has finished. */
   called: { called: readonly number[] };
+  /** A method of a server's actor has thrown. */
+  threw: { threw: string; error: ErrorText; durationMs: number };
   /** An actor's dispose method has returned or thrown. */
-  disposed: { disposed: true };
+  disposed: { disposed: true; thrown?: string | undefined };
   /** Whether a task is blocking the worker's thread while it waits for an object. */
   isBlocked: { isBlocked: boolean };
   /** The number of the worker's tasks that are idle, awaiting objects. See `Worker.isVacant`. */
   blocked: { blocked: number; isVacant?: boolean };
-  answered: { answered: true };
-  /** The process should be replaced, because a task has left an uncaught error. Earlier releases ignore it. */
+  answered: Release & { answered: true };
+  /** The process should be replaced, because a task has left an uncaught error. */
   retire: { retire: true };
-  /** The process needs time to stop: see `onWorkerStop`. Earlier releases ignore it. */
-  hasStopHooks: { hasStopHooks: true };
   /** The files of this module differ from its `stamps`, so the process starts none of its tasks. */
   stale: { stale: string };
 }

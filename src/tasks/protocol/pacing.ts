@@ -6,6 +6,9 @@ import { MAX_RETRY_DELAY_MS, RETRY_DELAY_MS, WORKER_POLL_MS } from "../timeouts.
 /** Maximum number of short tasks in flight per worker. */
 export const MAX_AHEAD = 64;
 
+/** Once this many results wait for store space, a worker starts only tasks that may free some. */
+export const MAX_UNSTORED = 8;
+
 /** Tasks below this duration are short: waiting for the next message would cost more than running the task. */
 const SHORT_MS = 1;
 

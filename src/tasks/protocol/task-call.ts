@@ -1,5 +1,5 @@
 import type { ObjectRef } from "../../object/ref.ts";
-import type { ActorPlan, ActorStatus, JobOptions, NamedTask, Units } from "./messages.ts";
+import type { ActorPlan, ActorRules, ActorStatus, JobOptions, NamedTask, Units } from "./messages.ts";
 
 /** A submitted call, as a pool passes it to its host. */
 export interface TaskCall extends NamedTask {
@@ -16,10 +16,6 @@ export interface TaskCall extends NamedTask {
   readonly options: JobOptions;
   /** The arguments include refs or streams, so finishing the task may free store space. */
   readonly consumes?: boolean | undefined;
-  /** With `consumes`, the number of arguments that are refs. Set only if other arguments may contain nested refs. */
-  readonly directRefs?: number | undefined;
-  /** The slot of the last argument that was pending at the call. It is a hint for the host in the caller's own process. */
-  readonly pendingSlot?: number | undefined;
   /** The call came from another node. That node frees the arguments, since it needs them to retry a lost call. */
   readonly isGuest?: boolean;
   /** For a guest, the number of retries that were used before it came. `options.retries` counts only the rest. */
@@ -62,6 +58,8 @@ export interface MethodCall {
   readonly args: ObjectRef;
   readonly result: ObjectRef;
   readonly caller: Caller;
+  /** The client on whose behalf the call was made, if it is one of this host. */
+  readonly owner?: number | undefined;
   /** If the caller is an actor, the number of its own call during which it made this one. */
   readonly actorCall?: number | undefined;
   /** The arguments that were pending when the call was made. The actor gets the call once they are ready. */
@@ -76,6 +74,14 @@ export interface MethodCall {
 
 /** The options of an actor that is placed like a task. */
 export type ActorPlacement = Pick<TaskCall, "options" | "needs" | "near">;
+
+export interface NewActor {
+  readonly module: string;
+  readonly type: string;
+  readonly args: readonly unknown[];
+  readonly rules: ActorRules;
+  readonly placement: ActorPlacement | undefined;
+}
 
 /** A command from the node that created an actor to the node that runs it. The sender assigns the call numbers. */
 export type ActorCommand = { call: number; request: MethodCall } | { cancel: number } | { abandon: true };

@@ -23,8 +23,12 @@ export interface Executor {
   abort(job: Job): void;
   /** Reports "answered" once no task blocks the thread. */
   probe(): void;
+  /** Returns true, once, if a task has resumed since the executor last reported it as blocked. */
+  noticeResumed?(): boolean;
   /** While the host's thread is blocked, jobs start where they are, because none can be recalled. */
   setHostBlocked?(isBlocked: boolean): void;
+  /** Calls `TaskCall.onEnd` for finished jobs whose batched report is held up, because a later task blocks the thread. */
+  notifyCallers?(): void;
   /** Exits at once, with everything that runs there. */
   kill(): void;
   /** Resolves when the executor has exited. */
@@ -50,6 +54,8 @@ export interface ClusterQueue {
   /** Stops offering a job that no node has been granted, until `resume`. */
   postpone(job: Job): void;
   resume(job: Job): void;
+  /** Called when the arguments of a job cannot be fetched. */
+  onFetchError(job: Job, error: unknown): void;
   /** Called when slots may have become free, or jobs have been queued. */
   onDispatch(): void;
 }

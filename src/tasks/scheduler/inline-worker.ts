@@ -1,10 +1,10 @@
+import { AsyncLocalStorage } from "node:async_hooks";
 import { inEmptyContext } from "../../runtime/context/empty-context.ts";
 import { coalesced, now } from "../../runtime/time/clock.ts";
 import { attachmentOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { watchWaitsOf } from "../../store/wait/thread-waits.ts";
-import { abortedCalls, Cancellation, taskContext } from "../client/context.ts";
-import type { TaskFunction } from "../client/sent-functions.ts";
+import { abortedCalls, Cancellation } from "../client/context.ts";
 import { hasStopHooks, runStopHooks } from "../client/stop-hooks.ts";
 import { definedTasks } from "../client/task.ts";
 import { Failure, rejectResults } from "../protocol/failure.ts";
@@ -18,27 +18,12 @@ import { largeResultBytes } from "../worker/fulfil.ts";
 import { runCall } from "../worker/run-call.ts";
 import type { Executor, ExecutorHost } from "./executor.ts";
 
-/** The numbers of jobs by their signals. */
-type JobNumbers = WeakMap<AbortSignal, number>;
+/** The worker and the number of the running job. A task's context has no job number, which other pools would misread. */
+const current = new AsyncLocalStorage<readonly [InlineWorker, number]>();
 
-/** Makes a task's signal identify its job. The task's context has no job number, which other pools would misread. */
 class Attempt extends Cancellation {
-  readonly #numbers: JobNumbers;
-  readonly #number: number;
   /** The number of pending waits. */
   waits = 0;
-
-  constructor(numbers: JobNumbers, number: number) {
-    super();
-    this.#numbers = numbers;
-    this.#number = number;
-  }
-
-  override get signal(): AbortSignal {
-    const signal = super.signal;
-    this.#numbers.set(signal, this.#number);
-    return signal;
-  }
 }
 
 /** Runs jobs in the host's own thread. */
@@ -52,7 +37,6 @@ export class InlineWorker implements Executor {
   readonly #origin: number;
   /** Weak, because a cancelled function may never return. */
   readonly #attempts = new WeakMap<Job, Attempt>();
-  readonly #numbers: JobNumbers = new WeakMap();
   #stopped: Promise<void> | undefined;
 
   /** `origin` is the host's start time in milliseconds since the Unix epoch. */
@@ -66,12 +50,12 @@ export class InlineWorker implements Executor {
 
   /** The unfinished job whose function is calling, if it belongs to this pool. */
   get caller(): Job | undefined {
-    const signal = taskContext()?.signal;
-    return signal && this.#worker.jobs.get(this.#numbers.get(signal) ?? 0);
+    const [worker, number = 0] = current.getStore() ?? [];
+    return worker === this ? this.#worker.jobs.get(number) : undefined;
   }
 
   run(jobs: readonly Job[]): void {
-    for (const job of jobs) void inEmptyContext(() => this.#run(job));
+    for (const job of jobs) void inEmptyContext(() => current.run([this, job.number], () => this.#run(job)));
     this.#reportBlocked();
     if (this.#worker.jobs.size > 1) this.#checkWaitsLater();
   }
@@ -103,7 +87,7 @@ export class InlineWorker implements Executor {
 
   async #run(job: Job): Promise<void> {
     const worker = this.#worker;
-    const attempt = new Attempt(this.#numbers, job.number);
+    const attempt = new Attempt();
     this.#attempts.set(job, attempt);
     const start = now();
     const mark = valuesOf(this.#store).writer.requestedBytes;
@@ -129,9 +113,14 @@ export class InlineWorker implements Executor {
 
   async #call(job: Job, attempt: Attempt): Promise<Outcome> {
     const { module, task, code, each, args, results, sharedUnits } = job.call;
-    const defined = code ? undefined : (definedTasks.find(module, task) ?? (await importTask(job.call)));
+    let why: string | undefined;
+    // An actor can submit tasks that are unknown to this process.
+    if (!code && definedTasks.find(module, task) === undefined)
+      // bun-ignore TS100064: a compiled program has already imported its tasks.
+      await import(module).catch(error => (why = `cannot be imported: ${error}`));
+    const defined = code ? undefined : definedTasks.find(module, task);
     if (defined === undefined && !code) {
-      const message = `the module ${module} ${definedTasks.conflictOf(module, task) ?? `does not define task "${task}"`}`;
+      const message = `the module ${module} ${why ?? definedTasks.conflictOf(module, task) ?? `does not define task "${task}"`}`;
       rejectResults(this.#store, results, new Failure({ kind: "unknown", message, task, pid: this.pid }));
       return "failed";
     }
@@ -182,13 +171,6 @@ export class InlineWorker implements Executor {
   }
 }
 
-// An actor can submit tasks that are unknown to this process.
-async function importTask(call: TaskCall): Promise<TaskFunction | undefined> {
-  // bun-ignore TS100064: a compiled program has already imported its tasks.
-  await import(call.module).catch(() => undefined);
-  return definedTasks.find(call.module, call.task);
-}
-
 /**
  * Adapts a call to a pool without workers, which starts a task only if no running one can make progress. A call from a
  * task or an actor (`isNested`) therefore takes no slot. To avoid deadlocks, a call never waits for a resource whose
@@ -196,10 +178,8 @@ async function importTask(call: TaskCall): Promise<TaskFunction | undefined> {
  */
 export function inlineCallOf(state: State, call: TaskCall, isNested: boolean, parent: Job | undefined): TaskCall {
   const isLight = isNested || call.options.cpus === 0;
-  const needsNothing = call.needs === undefined && call.options.resources === undefined;
-  if (needsNothing && call.options.cpus === (isLight ? 0 : undefined)) return call;
-  const { needs, options: given, ...rest } = call;
-  const { cpus: _, resources = {}, ...options } = given;
+  if (call.options.resources === undefined && call.options.cpus === (isLight ? 0 : undefined)) return call;
+  const { cpus: _, resources = {}, ...options } = call.options;
   // Generators and calls from actors reserve no resources, which could deadlock: a generator's reader may be a later
   // task, and any task may be waiting for an actor.
   const reserves = !call.stream && (!isNested || parent !== undefined);
@@ -209,12 +189,9 @@ export function inlineCallOf(state: State, call: TaskCall, isNested: boolean, pa
   const unitsOf = (name: string, amount: number) =>
     holderOf(state, parent, name)?.units?.[name]?.slice(0, Math.ceil(amount)) ??
     (state.resources.free.get(name) ?? []).slice(0, Math.ceil(amount)).map((_, unit) => unit);
-  // Other calls keep their place in the order, and wait for their arguments when it is their turn.
-  const mayBeOvertaken = isLight || amounts.length > 0 || options.priority !== undefined;
   return {
-    ...rest,
+    ...call,
     sharedUnits: Object.fromEntries(Object.entries(resources).map(([name, amount]) => [name, unitsOf(name, amount)])),
-    ...(needs !== undefined && mayBeOvertaken && { needs }),
     options: {
       ...options,
       ...(isLight && { cpus: 0 }),

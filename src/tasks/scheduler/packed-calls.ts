@@ -7,7 +7,7 @@ import { type GatedStore, type LockFreeRefs, refsOf } from "../../store/access.t
 import type { TaskCall } from "../protocol/task-call.ts";
 import { Job, type Pack } from "../state-machine/job.ts";
 
-/** Offsets in a row, in 32-bit words. ARGS and RESULT each hold a ref, and then the token that retains its object. */
+/** Offsets in a row, in 32-bit words. ARGS and RESULT each hold a ref, and then the token that retains its object, or 0. */
 const TEMPLATE = 0;
 const NUMBER = 1;
 const QUEUED_AT = 2;
@@ -60,8 +60,10 @@ export class PackedCalls implements Pack {
     const template = Math.max(numberOffset, timeOffset) > MAX_OFFSET ? -1 : this.#templateOf(call);
     if (template < 0) return false;
     const argsToken = args instanceof BareRef ? args.token : this.#refs.retain(args);
-    const resultToken = argsToken < 0 ? argsToken : this.#refs.retain(results[0]!);
-    if (resultToken < 0) {
+    // The caller holds a `BareRef` until the job has ended.
+    const resultToken = results[0] instanceof BareRef ? 0 : this.#refs.retain(results[0]!);
+    if (argsToken < 0 || resultToken < 0) {
+      if (resultToken > 0) this.#refs.forget(resultToken);
       if (argsToken >= 0 && !(args instanceof BareRef)) this.#refs.forget(argsToken);
       return false;
     }
@@ -89,7 +91,10 @@ export class PackedCalls implements Pack {
   }
 
   unpack(): Job[] {
-    const jobs = this.#jobsWith(at => this.#refs.adopt(this.#rows[at + REF_WORDS]!, this.#rows, at));
+    const [refs, rows] = [this.#refs, this.#rows];
+    const jobs = this.#jobsWith(at =>
+      rows[at + REF_WORDS] ? refs.adopt(rows[at + REF_WORDS]!, rows, at) : refs.borrowAt(rows, at),
+    );
     for (const job of jobs) this.#onUnpack(job);
     return jobs;
   }
@@ -133,7 +138,6 @@ function isAlike(a: TaskCall, b: TaskCall): boolean {
     a.code === b.code &&
     a.each === b.each &&
     a.consumes === b.consumes &&
-    a.directRefs === b.directRefs &&
     (a.options === b.options || deepEquals(a.options, b.options))
   );
 }

@@ -202,7 +202,7 @@ export class Planner {
   }
 
   #add(group: Group, job: Job): Step | undefined {
-    const { task, args, needs, consumes, directRefs = Infinity, stream, each, onEnd } = job.call;
+    const { task, args, needs, stream, each, onEnd } = job.call;
     // A generator runs along with its reader.
     if (isFinal(job.state) || stream) return undefined;
     const step = new Step(task, job.priority);
@@ -210,9 +210,8 @@ export class Planner {
     // Resuming it puts it ahead of the jobs that only produce.
     if (step.hasLargeArguments && !group.isPaused) this.#postpone(job);
     const refs = this.#stored.refsIn(args) ?? needs ?? [];
-    const areDirect = consumes === true && !each && refs.length <= directRefs;
     const direct = new Set(needs?.map(({ slot }) => slot));
-    for (const ref of refs) this.#link(group, step, ref, !areDirect && !direct.has(ref.slot));
+    for (const ref of refs) this.#link(group, step, ref, !direct.has(ref.slot));
     // The results of `run` and `map` get no consumers, so steady calls of those must not prolong a pause.
     if (this.#isLarge(task) && onEnd === undefined && !each) group.quietPolls = 0;
     group.plan.add(step);

@@ -1,4 +1,5 @@
 import { timeouts } from "../../base/timeouts.ts";
+import { warn, warnOnce } from "../../base/warnings.ts";
 import { BareRef } from "../../object/bare-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { MAX_TIMER_MS, now, startTimeout, startUserTimeout, type Timeout } from "../../runtime/time/clock.ts";
@@ -7,8 +8,7 @@ import { random } from "../../runtime/values/random.ts";
 import { type GatedStore, gateOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { taskContext } from "../client/context.ts";
-import type { WorkerSettings } from "../process/child.ts";
-import { type SpawnedWorker, spawnWorker } from "../process/spawn-worker.ts";
+import { Child, type WorkerSettings } from "../process/child.ts";
 import { workerVersionError } from "../process/worker-version.ts";
 import { freeArguments, isPending, isSpent, isStored, isUnusable } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
@@ -25,7 +25,7 @@ import { IDLE_WORKER_MS } from "../timeouts.ts";
 import type { ActorConsumer, ClusterQueue, Executor } from "./executor.ts";
 import { failureFor, type Involved, shortageError, stallWarning } from "./explain.ts";
 import { InlineWorker, inlineCallOf } from "./inline-worker.ts";
-import { Inputs, UNLIMITED } from "./inputs.ts";
+import { Inputs } from "./inputs.ts";
 import { PackedCalls } from "./packed-calls.ts";
 import type { Planner } from "./planner.ts";
 import { TaskHistory } from "./task-history.ts";
@@ -43,11 +43,10 @@ type Limits = Pick<Config, "minWorkers" | "maxWorkers" | "idleMs" | "resources" 
 /** The options of a pool besides its maximum number of workers. By default, all workers stay when it is idle. */
 export interface SchedulerOptions extends Partial<Limits> {
   /** Processes to use for the first workers. The scheduler removes those that it takes from the array. */
-  readonly spawned?: SpawnedWorker[];
+  readonly spawned?: Child[];
 }
 
 export interface SchedulerEvents extends Pick<ProcessHost, "onRequest" | "versions"> {
-  readonly onFetchError: (job: Job, error: unknown) => void;
   readonly onEnd: (job: Job) => void;
   readonly onStall: (queued: readonly Job[], warning: string) => void;
   /** Whether the host is stopping, and the job will run elsewhere or later with the same arguments and results. */
@@ -68,7 +67,7 @@ export class Scheduler {
   readonly #settings: WorkerSettings;
   readonly #events: SchedulerEvents;
   readonly #inputs: Inputs;
-  readonly #spawned: SpawnedWorker[];
+  readonly #spawned: Child[];
   readonly #executors = new WeakMap<Worker, Executor>();
   /** Why a worker has no executor. */
   readonly #spawnErrors = new WeakMap<Worker, Involved>();
@@ -82,8 +81,6 @@ export class Scheduler {
   #tick: Timeout | undefined;
   /** The effects being performed. Events that they cause append theirs, so that all stay in order. */
   #effects: Effect[] | undefined;
-  /** The tasks that have run in a pool without workers although it lacks their resources. */
-  readonly #warned = new Set<string>();
   #lastNumber = 0;
   #isDispatchDue = false;
 
@@ -113,7 +110,7 @@ export class Scheduler {
         : { threshold: PACK_THRESHOLD, create: leader => new PackedCalls(store, leader, this.#index) },
       random,
     });
-    this.#inputs = new Inputs(store, this, events.onFetchError);
+    this.#inputs = new Inputs(store, this);
     this.dispatch();
   }
 
@@ -151,26 +148,30 @@ export class Scheduler {
     if (this.inline !== undefined) this.#addInline(call, owner, isReceived);
     else if (this.state.canRun(call.options)) this.submit(call, owner, parent);
     else {
-      this.#dropArguments(call, false);
+      if (isReceived) this.#dropArguments(call, false);
       throw shortageError(this.state, call);
     }
   }
 
-  /** Assigns jobs before this thread blocks, then returns whether the job with this result still depends on it. */
-  isWaiting(store: Store, result: ObjectRef): boolean {
+  /**
+   * Assigns jobs before this thread blocks, then returns whether the job with this result still depends on it. Blocks until
+   * `deadline` for that job's arguments.
+   */
+  isWaiting(store: Store, result: ObjectRef, deadline: number): boolean {
     if (this.inline === undefined) {
       this.#planner?.abandon();
-      // Workers can wait for arguments themselves.
-      for (const job of this.jobs.values())
-        if (job.state === "waiting" && job.call.options.resources === undefined)
-          this.emit({ type: "resolved", job, ...UNLIMITED });
-      this.emit({ type: "dispatch", isUrgent: true });
-      this.dispatch();
-      this.#setHostBlocked(true);
-      queueMicrotask(() => this.#setHostBlocked(false));
+      this.#inputs.resolveBlocking(store, this.#jobOf(store, result), deadline, () => this.#dispatchUrgently());
+      this.#dispatchUrgently();
     }
     const job = this.#jobOf(store, result);
     return job !== undefined && (this.inline !== undefined || !isOnWorker(job.state));
+  }
+
+  #dispatchUrgently(): void {
+    this.emit({ type: "dispatch", isUrgent: true });
+    this.dispatch();
+    this.#setHostBlocked(true);
+    queueMicrotask(() => this.#setHostBlocked(false));
   }
 
   #setHostBlocked(isBlocked: boolean): void {
@@ -257,10 +258,9 @@ export class Scheduler {
   }
 
   #addInline(call: TaskCall, owner: number, isFromActor: boolean): void {
-    if (!this.state.canRun(call.options) && !this.#warned.has(call.task)) {
-      this.#warned.add(call.task);
+    if (!this.state.canRun(call.options)) {
       const text = shortageError(this.state, call).message.replace(call.task, withoutFingerprints);
-      process.emitWarning(`${text} It runs anyway, because the pool has no workers.`, "PlasmidWarning");
+      warnOnce("PLASMID_RESOURCES_IGNORED", `${text} It runs anyway, because the pool has no workers.`);
     }
     if (call.actor !== undefined) {
       const { options } = inlineCallOf(this.state, call, false, undefined);
@@ -272,11 +272,16 @@ export class Scheduler {
     this.submit(inlineCallOf(this.state, call, isNested, parent), owner, parent?.number);
   }
 
+  /** Returns a number that no job has. */
+  nextNumber(): number {
+    return ++this.#lastNumber;
+  }
+
   /** Like `add`, without its checks. With `isAway`, the cluster chooses a node for the job. */
   submit(call: TaskCall, owner: number, parent?: number, isAway = false): Job {
     const job = new Job(++this.#lastNumber, call, owner, parent, parent ? this.jobs.get(parent) : undefined);
     if (call.needs !== undefined && parent === undefined) this.#unpackProducers(call.needs, owner);
-    if (call.needs === undefined) job.predecessor = this.#predecessorOf(call)?.number ?? 0;
+    if (call.needs === undefined) job.predecessor = this.#unreportedJob()?.number ?? 0;
     this.emit({ type: "submit", job, isAway, mayPack: !this.#planner?.plans(owner) });
     if (job.state !== "new" && !isFinal(job.state)) this.#index(job);
     if (job.state === "ready") job.queuedAt = this.state.now;
@@ -284,9 +289,8 @@ export class Scheduler {
     return job;
   }
 
-  // A sequential caller reads a result before the worker has reported it. That worker is then as good as idle, and awake.
-  #predecessorOf({ pendingSlot }: TaskCall): Job | undefined {
-    if (pendingSlot !== undefined) return this.#bySlot.get(pendingSlot);
+  // A sequential caller reads a result before the worker has reported it.
+  #unreportedJob(): Job | undefined {
     const last = this.inline === undefined ? this.jobs.get(this.#lastNumber - 1) : undefined;
     return last && isOnWorker(last.state) && isStored(this.#store, last.call.results[0]!) ? last : undefined;
   }
@@ -345,6 +349,9 @@ export class Scheduler {
   /** Assigns queued jobs to workers. Every event also schedules this for the next microtask. */
   readonly dispatch = (): void => {
     this.#planner?.update();
+    for (const worker of this.state.workers.values())
+      if (worker.blocked > 0 && this.#executors.get(worker)?.noticeResumed?.())
+        this.#handle({ type: "blocked", worker, count: worker.blocked - 1 });
     this.#isDispatchDue = false;
     this.#handle(DISPATCH);
     this.queue?.onDispatch();
@@ -393,7 +400,7 @@ export class Scheduler {
   }
 
   #warn(step: string, error: unknown): void {
-    process.emitWarning(`The pool "${this.#store.name}" failed in the step "${step}": ${error}`, "PlasmidWarning");
+    warn("PLASMID_BACKGROUND_FAILURE", `The pool "${this.#store.name}" failed in the step "${step}": ${error}`);
   }
 
   #despiteErrors(step: () => void): void {
@@ -454,7 +461,7 @@ export class Scheduler {
     switch (effect.type) {
       case "run":
         executor.run(effect.jobs);
-        for (const job of effect.jobs) this.#inputs.onLeftQueue(job);
+        for (const job of effect.jobs) this.#inputs.onSent(job);
         break;
       case "recall":
         this.emit({ type: "recalled", worker, jobs: executor.recall(effect.jobs, effect.isForced) });
@@ -471,11 +478,11 @@ export class Scheduler {
   }
 
   #spawn(worker: Worker): void {
-    const { open, program, inlineStore, onOutput, onEarlierRelease } = this.#settings;
+    const { open, program, inlineStore, onOutput } = this.#settings;
     const { onRequest, versions } = this.#events;
     const onLargeResults = (job: Job, bytes: number) => this.planner.onLargeResults(job, bytes);
     const { record } = this.history;
-    const host: ProcessHost = { emit: this.emit, record, onRequest, onLargeResults, onEarlierRelease, versions };
+    const host: ProcessHost = { emit: this.emit, record, onRequest, onLargeResults, versions };
     if (this.state.config.isInline) {
       this.inline = new InlineWorker(inlineStore!, open.origin, worker, host);
       this.#executors.set(worker, this.inline);
@@ -486,9 +493,9 @@ export class Scheduler {
       this.emit({ type: "refused", worker, failure: { kind: "version", message: refusal.message, pid: 0 } });
       return;
     }
-    const spawned = this.#spawned.shift() ?? spawnWorker(open.directory, program, onOutput);
-    if (this.#settings.keepAlive === false) spawned.child.unref();
-    this.#executors.set(worker, new WorkerProcess(this.#store, spawned, open, worker, host));
+    const child = this.#spawned.shift() ?? new Child(program, onOutput);
+    if (this.#settings.keepAlive === false) child.unref();
+    this.#executors.set(worker, new WorkerProcess(this.#store, child, open, worker, host));
   }
 
   #onTick(): void {
@@ -498,6 +505,7 @@ export class Scheduler {
       for (const job of this.state.leaders) this.emit({ type: "unpack", job });
       for (const { call } of this.jobs.values()) call.onEnd?.();
     }
+    for (const worker of this.state.workers.values()) this.#executors.get(worker)?.notifyCallers?.();
     this.emit({ type: "tick" });
   }
 
@@ -536,7 +544,7 @@ export class Scheduler {
     // Each node counts the tasks that it ran.
     if (job.call.actor === undefined && (cause !== undefined || !isAway(from))) this.history.count(job, failure);
     else this.history.journal?.forget(job);
-    this.#despiteErrors(() => this.#inputs.onLeftQueue(job));
+    this.#despiteErrors(() => this.#inputs.onEnd(job));
     this.#despiteErrors(() => this.#planner?.onEnd(job, isAway(from)));
     this.#despiteErrors(() => this.#events.onEnd(job));
     job.call.onEnd?.();

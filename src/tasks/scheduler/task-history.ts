@@ -1,10 +1,23 @@
 import { Ring } from "../../base/arrays/ring.ts";
 import type { ErrorText, Failure } from "../protocol/failure.ts";
+import type { Printed } from "../protocol/messages.ts";
 import type { FinishedTask, TraceEvent } from "../protocol/trace.ts";
 import type { Job } from "../state-machine/job.ts";
-import type { TaskJournal } from "./task-journal.ts";
 
 const MAX_TASKS = 10_000;
+
+/** Retains what a server shows about its recent tasks. */
+export interface Journal {
+  onPrinted(job: Job, pid: number, lines: Printed): void;
+  /** A worker has reported a job's last attempt. */
+  onRun(job: Job, run: FinishedTask, error: ErrorText | undefined): void;
+  /** A job has ended on this node. `failure` is set if the scheduler ended it. */
+  onEnd(job: Job, failure: Failure | undefined): void;
+  /** An actor's constructor or method has failed. */
+  onActorFailure(call: { id: number; task: string; pid: number; durationMs: number | null; error: ErrorText }): void;
+  /** A job has moved to another node. */
+  forget(job: Job): void;
+}
 
 /** Counts finished tasks and keeps the most recent runs in a ring buffer. */
 export class TaskHistory {
@@ -13,7 +26,7 @@ export class TaskHistory {
   doneCount = 0;
   failedCount = 0;
   /** Set by a server. */
-  journal: TaskJournal | undefined;
+  journal: Journal | undefined;
 
   /** `origin` is the host's start time in milliseconds since the Unix epoch. */
   constructor(readonly origin: number) {}

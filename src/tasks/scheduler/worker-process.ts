@@ -1,10 +1,10 @@
 import { writeRef } from "../../native/ref-id.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { getOrInsert } from "../../runtime/values/maps.ts";
 import { attachmentOf, type GatedStore } from "../../store/access.ts";
 import type { ServedCode } from "../code/served-code.ts";
-import type { Child, WorkerSettings } from "../process/child.ts";
-import type { SpawnedWorker } from "../process/spawn-worker.ts";
+import type { Child } from "../process/child.ts";
 import { isPending, isSpent, isStored } from "../protocol/arguments.ts";
 import {
   type Assignment,
@@ -20,14 +20,17 @@ import {
   wordsOf,
 } from "../protocol/messages.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
-import type { WorkerState } from "../protocol/worker-state.ts";
 import { isCancelled } from "../state-machine/cancel.ts";
 import type { Inspection } from "../state-machine/events.ts";
 import type { Job } from "../state-machine/job.ts";
 import type { Worker } from "../state-machine/worker.ts";
+import { WORKER_POLL_MS } from "../timeouts.ts";
 import type { Executor, ExecutorHost } from "./executor.ts";
 
-export interface ProcessHost extends ExecutorHost, Pick<WorkerSettings, "onEarlierRelease"> {
+/** From this many calls of `pool.run` in one message, the worker reports them in batches like other tasks. */
+const MIN_BURST = 8;
+
+export interface ProcessHost extends ExecutorHost {
   /** Called when a task sends a request. */
   readonly onRequest: (message: FromClient, from: WorkerProcess) => void;
   readonly versions?: VersionHost | undefined;
@@ -52,28 +55,22 @@ export class WorkerProcess implements Executor {
   readonly #worker: Worker;
   readonly #host: ProcessHost;
   readonly #child: Child;
-  readonly #state: WorkerState;
   /** The jobs that the process has not reported, by number. `ticket` identifies a job's slot in the `WorkerState`. */
-  readonly #sent = new Map<number, { readonly job: Job; readonly ticket: number }>();
+  readonly #sent = new Map<number, { readonly job: Job; readonly ticket: number; isBatched: boolean }>();
   /** Maps each task definition already sent to the process to the number by which later messages refer to it. */
   readonly #known = new Map<string, number>();
   /** The task definitions by number. */
   readonly #tasks: NamedTask[] = [];
   #lastTask = 0;
+  /** Whether `noticeResumed` has returned true since the process last reported its blocked tasks. */
+  #isResumeKnown = false;
   /** On a server, the version of each module that the process was sent a task of. */
   readonly #versions = new Map<string, string>();
 
-  constructor(
-    store: GatedStore,
-    { child, state }: SpawnedWorker,
-    open: OpenMessage,
-    worker: Worker,
-    host: ProcessHost,
-  ) {
+  constructor(store: GatedStore, child: Child, open: OpenMessage, worker: Worker, host: ProcessHost) {
     this.#store = store;
     this.#worker = worker;
     this.#host = host;
-    this.#state = state;
     this.#child = child.open(open, this.#receive, () => this.#onExit());
   }
 
@@ -95,13 +92,15 @@ export class WorkerProcess implements Executor {
     const knownCount = this.#tasks.length;
     for (const job of jobs) {
       const { number, call, assignment } = job;
-      const ticket = this.#state.add();
-      this.#sent.set(number, { job, ticket });
+      const ticket = this.#child.state.add();
+      // A report for each call of a burst would cost more than the call. See `notifyCallers`.
+      const isBatched = call.onEnd !== undefined && job.cpus > 0 && jobs.length >= MIN_BURST && job !== jobs.at(-1);
+      this.#sent.set(number, { job, ticket, isBatched });
       const { args, results } = call;
       run.push(number, this.#numberOf(call));
       writeRef(run, run.length, args);
       writeRef(run, run.length, results[0]!);
-      run.push(flagsOf(job), ticket);
+      run.push(flagsOf(job) & ~(isBatched ? RunFlag.AWAITED : 0), ticket);
       if (results.length > 1) more.push([number, results.slice(1).map(wordsOf)]);
       if (assignment === undefined) continue;
       assignments ??= {};
@@ -110,7 +109,7 @@ export class WorkerProcess implements Executor {
     const tasks = this.#tasks.slice(knownCount);
     this.#child.send({ run, tasks, more: more.length > 0 ? more : undefined, stamps, assignments });
     // The reports of the previous exchange may still be on their way.
-    const isLone = this.#sent.size <= 2 * jobs.length && jobs.every(({ call }, i) => i === 0 || call.consumes);
+    const isLone = this.#sent.size <= 2 && jobs.length === 1;
     if (isLone && attachmentOf(this.#store).waits.usesPoller) this.#child.expectReply();
   }
 
@@ -154,7 +153,9 @@ export class WorkerProcess implements Executor {
     // Start at the end of the queue, because the process may be dequeuing from the front.
     const recalled = jobs.toReversed().filter(({ number }) => {
       const ticket = this.#sent.get(number)?.ticket ?? 0;
-      return (this.#state.takeBack(ticket) || (isForced && this.#state.forbid(ticket))) && this.#remove(number);
+      return (
+        (this.#child.state.takeBack(ticket) || (isForced && this.#child.state.forbid(ticket))) && this.#remove(number)
+      );
     });
     return recalled.reverse();
   }
@@ -164,10 +165,16 @@ export class WorkerProcess implements Executor {
     return this.#inspect(jobs, ({ call }) => isStored(this.#store, call.results[0]!));
   }
 
+  notifyCallers(): void {
+    if (now() - this.#worker.since < WORKER_POLL_MS) return;
+    for (const { job, isBatched } of this.#sent.values())
+      if (isBatched && isStored(this.#store, job.call.results[0]!)) job.call.onEnd!();
+  }
+
   abort({ number }: Job): void {
     const sent = this.#sent.get(number);
     if (sent === undefined) return;
-    this.#state.forbid(sent.ticket);
+    this.#child.state.forbid(sent.ticket);
     this.#child.send({ cancel: number });
   }
 
@@ -175,8 +182,14 @@ export class WorkerProcess implements Executor {
     this.#child.send({ probe: true });
   }
 
+  noticeResumed(): boolean {
+    if (this.#isResumeKnown || !this.#child.state.noticeResumed()) return false;
+    this.#isResumeKnown = true;
+    return true;
+  }
+
   setHostBlocked(isBlocked: boolean): void {
-    this.#state.isHostBlocked = isBlocked;
+    this.#child.state.isHostBlocked = isBlocked;
   }
 
   kill(): void {
@@ -198,20 +211,19 @@ export class WorkerProcess implements Executor {
         const job = this.#remove(retry);
         if (job !== undefined) this.#host.emit({ type: "finished", worker: this.#worker, job, outcome: "retry" });
       },
-      ready: ({ sharesIds }) => {
-        if (!sharesIds) this.#host.onEarlierRelease?.();
-        this.#host.emit({ type: "ready", worker: this.#worker });
+      ready: () => this.#host.emit({ type: "ready", worker: this.#worker }),
+      blocked: ({ blocked: count, isVacant }) => {
+        this.#isResumeKnown = false;
+        this.#host.emit({ type: "blocked", worker: this.#worker, count, isVacant });
       },
-      blocked: ({ blocked: count, isVacant }) =>
-        this.#host.emit({ type: "blocked", worker: this.#worker, count, isVacant }),
       isBlocked: ({ isBlocked }) => this.#host.emit({ type: "threadBlocked", worker: this.#worker, isBlocked }),
       isFull: ({ isFull }) => this.#host.emit({ type: "full", worker: this.#worker, isFull }),
       answered: () => this.#host.emit({ type: "answered", worker: this.#worker }),
       retire: () => this.#host.emit({ type: "retire", worker: this.#worker }),
       stale: ({ stale }) => this.#onStale(stale),
       called: ignore,
+      threw: ignore,
       disposed: ignore,
-      hasStopHooks: ignore,
     },
     request => this.#host.onRequest(request, this),
   );
@@ -236,6 +248,11 @@ export class WorkerProcess implements Executor {
   }
 
   #onExit(): void {
+    const { versionError } = this.#child;
+    if (versionError !== undefined) {
+      const failure = { kind: "version", message: versionError.message, pid: 0 } as const;
+      this.#host.emit({ type: "refused", worker: this.#worker, failure });
+    }
     const jobs = [...this.#worker.jobs.values()];
     const inspection = this.#inspect(jobs, ({ call }) => !isPending(this.#store, call.results[0]!));
     const spent = jobs.filter(({ call }) => call.options.idempotent && isSpent(this.#store, call));
@@ -251,16 +268,16 @@ export class WorkerProcess implements Executor {
       if (sent === undefined) continue;
       // A job can also finish without starting, if its arguments or its module cannot be read.
       if (isFinished(job)) finished.push(job);
-      else if (this.#state.hasStarted(sent.ticket)) running.push(job);
+      else if (this.#child.state.hasStarted(sent.ticket)) running.push(job);
     }
-    return { running, finished, importing: this.#tasks[this.#state.importing ?? -1]?.module };
+    return { running, finished, importing: this.#tasks[this.#child.state.importing ?? -1]?.module };
   }
 
   #remove(number: number): Job | undefined {
     const sent = this.#sent.get(number);
     if (sent === undefined) return undefined;
     this.#sent.delete(number);
-    this.#state.remove(sent.ticket);
+    this.#child.state.remove(sent.ticket);
     return sent.job;
   }
 
@@ -280,8 +297,8 @@ export class WorkerProcess implements Executor {
   }
 }
 
-function flagsOf({ call: { options, consumes, onEnd }, hasRetriesLeft, cpus, isIsolated, isShared }: Job): number {
+function flagsOf({ call: { options, consumes }, hasRetriesLeft, cpus, isIsolated, isShared, isAwaited }: Job): number {
   const retryFlags = hasRetriesLeft ? RunFlag.RETRY | (options.idempotent ? RunFlag.OUTLIVES : 0) : 0;
   const sharingFlags = cpus === 0 ? RunFlag.LIGHT : isIsolated ? RunFlag.ALONE : isShared ? 0 : RunFlag.APART;
-  return retryFlags | sharingFlags | (consumes ? RunFlag.CONSUMES : 0) | (onEnd ? RunFlag.AWAITED : 0);
+  return retryFlags | sharingFlags | (consumes ? RunFlag.CONSUMES : 0) | (isAwaited ? RunFlag.AWAITED : 0);
 }

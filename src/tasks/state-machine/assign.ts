@@ -1,7 +1,6 @@
 /** Admits jobs by bytes, and assigns ready jobs to workers. */
 
 import { getOrInsert } from "../../runtime/values/maps.ts";
-import { MAX_AHEAD } from "../protocol/pacing.ts";
 import { isKillable, isUnconfirmed, type Job } from "./job.ts";
 import type { ClientQueue, Level } from "./job-queue.ts";
 import { failsToStart, isAtProcessLimit, scale } from "./scale.ts";
@@ -16,9 +15,6 @@ export const MAX_ISOLATION_WORKERS = 16;
 
 /** Up to this many isolated jobs with `cpus: 0` get a process each. Beyond that, calls of the same task share one. */
 export const MAX_SOLITARY_JOBS = 8;
-
-/** A chain of this many short jobs may queue in one worker, while another is free to take any other job. */
-const MAX_CHAIN = 1024;
 
 export function dispatch(state: State, isUrgent = false): void {
   if (state.isClosed) return;
@@ -38,7 +34,8 @@ export function dispatch(state: State, isUrgent = false): void {
 
 // Returns the number of additional workers that the remaining jobs need.
 function assign(state: State, isUrgent: boolean): number {
-  if (state.spawnAt === Number.POSITIVE_INFINITY && state.ready.size + state.light.size > 0) {
+  if (state.ready.size + state.light.size === 0) return 0;
+  if (state.spawnAt === Number.POSITIVE_INFINITY) {
     // A job has been queued since the pool gave up. Whatever kept workers from starting may have been fixed.
     state.spawnAt = 0;
     state.failedStarts = 0;
@@ -67,7 +64,7 @@ function canReleaseBytes(state: State): boolean {
     const worker = state.workers.get(job.worker)!;
     // A job that has not started counts as blocked in its worker while its inputs are restored.
     if (isUnconfirmed(job.state)) return !worker.isThreadBlocked;
-    // The job's start can show in shared memory before the worker has reported that it is no longer blocked.
+    // A result that has only begun to wait for space is soon stored, or its worker reports that it is full.
     const isReportDue = worker.isVacant && !worker.isFull && !worker.isThreadBlocked;
     return job.cpus > 0 && (worker.slots > 0 || isReportDue);
   });
@@ -178,7 +175,7 @@ class Round {
 
   // Shares the jobs evenly among the workers that can take some.
   #assignPlain(level: Level): void {
-    for (const queue of level.plain.values()) if (queue.first!.predecessor !== 0) this.#continueChains(queue);
+    for (const queue of level.plain.values()) if (queue.first!.predecessor !== 0) this.#follow(queue.first!);
     let left = Math.min(Math.max(0, this.#freeSlots), this.#count(isIdle)) + this.#count(hasRoomInQueue);
     for (const worker of this.#workers) {
       if (level.plainCount === 0) return;
@@ -202,7 +199,6 @@ class Round {
         const job = queue.first!;
         if (!this.#accepts(worker, job) || !this.#state.resources.fits(job)) continue;
         jobs.push(this.#assign(job, worker));
-        while (this.#follows(queue.first, worker)) jobs.push(this.#assign(queue.first!, worker));
         if (jobs.length < count) continue;
         level.rotate(job.owner);
         return jobs;
@@ -211,23 +207,12 @@ class Round {
     return jobs;
   }
 
-  #continueChains(queue: ClientQueue): void {
-    const batches = new Map<Worker, Job[]>();
-    for (let job = queue.first; job !== undefined; job = queue.first) {
-      const worker = this.#workers.find(worker => this.#follows(job, worker));
-      if (worker === undefined) break;
-      getOrInsert(batches, worker, []).push(this.#assign(job, worker));
-    }
-    for (const [worker, jobs] of batches) this.#state.effects.push({ type: "run", worker, jobs });
-  }
-
-  // Whether a job's predecessor is a worker's last job. That worker is awake, and has the result in its cache.
-  #follows(job: Job | undefined, worker: Worker): boolean {
-    if (job?.predecessor !== worker.lastJob || !worker.jobs.has(worker.lastJob)) return false;
-    if (worker.hasIdleJobs || worker.isFull || worker.isolated > 0 || worker.wide !== undefined) return false;
-    const isAlone = worker.ahead === MAX_AHEAD && this.#freeSlots > 0 && this.#workers.some(isIdle);
-    const limit = isAlone ? MAX_CHAIN : Math.max(worker.ahead, 2);
-    return this.#freeSlots >= 0 && worker.active < limit && !this.#isolates(job) && this.#accepts(worker, job);
+  // A worker whose last job has stored its results is as good as idle, and unlike the others it is awake.
+  #follow(job: Job): void {
+    const worker = this.#workers.find(({ lastJob, jobs }) => lastJob === job.predecessor && jobs.has(lastJob));
+    if (worker === undefined || this.#freeSlots < 0 || this.#isolates(job) || !this.#accepts(worker, job)) return;
+    if (worker.hasIdleJobs || worker.isFull || worker.isolated > 0 || worker.wide !== undefined) return;
+    this.#state.effects.push({ type: "run", worker, jobs: [this.#assign(job, worker)] });
   }
 
   // Assigns jobs with `cpus`, `resources` or a bundle to idle workers. Returns false if one of them waits for slots,

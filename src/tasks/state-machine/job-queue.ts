@@ -2,30 +2,43 @@ import { partitionPoint } from "../../base/arrays/binary-search.ts";
 import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { Job } from "./job.ts";
 
-/** A doubly linked list of jobs, with the preferred ones first. A job is in at most one list. */
+/** Preferred jobs get ranks above this one, and jobs that go first get lower ones. The others rank by their numbers. */
+const FRONT_RANK = -(2 ** 52);
+
+/** A doubly linked list of jobs, sorted by rank. A job is in at most one list. */
 class JobList {
   first: Job | undefined;
   last: Job | undefined;
-  #lastPreferred: Job | undefined;
+  /** The job that was added last, if it is still here. Jobs that become ready together mostly belong together. */
+  #latest: Job | undefined;
+  #frontCount = 0;
 
   /** `isFirst` puts the job ahead of the others, whether they are preferred or not. */
   add(job: Job, isFirst: boolean): void {
-    this.insert(job, isFirst ? undefined : job.isPreferred ? this.#lastPreferred : this.last);
-  }
-
-  insert(job: Job, previous: Job | undefined): void {
-    job.previous = previous;
-    job.next = previous === undefined ? this.first : previous.next;
-    if (job.isPreferred && job.previous === this.#lastPreferred) this.#lastPreferred = job;
+    if (isFirst) job.rank = FRONT_RANK - ++this.#frontCount;
+    else job.rank = job.isPreferred ? FRONT_RANK + ++this.#frontCount : job.number;
+    job.previous = this.#lastBelow(job.rank);
+    job.next = job.previous === undefined ? this.first : job.previous.next;
     if (job.previous === undefined) this.first = job;
     else job.previous.next = job;
     if (job.next === undefined) this.last = job;
     else job.next.previous = job;
+    this.#latest = job;
+  }
+
+  #lastBelow(rank: number): Job | undefined {
+    const { first, last } = this;
+    if (last === undefined || last.rank < rank) return last;
+    const nearer = (a: Job, b: Job) => (Math.abs(a.rank - rank) <= Math.abs(b.rank - rank) ? a : b);
+    let job: Job | undefined = nearer(nearer(first!, last), this.#latest ?? last);
+    while (job.rank < rank) job = job.next!;
+    while (job !== undefined && job.rank > rank) job = job.previous;
+    return job;
   }
 
   remove(job: Job): void {
     const { previous, next } = job;
-    if (job === this.#lastPreferred) this.#lastPreferred = previous;
+    if (job === this.#latest) this.#latest = undefined;
     if (previous === undefined) this.first = next;
     else previous.next = next;
     if (next === undefined) this.last = previous;
@@ -36,8 +49,8 @@ class JobList {
 }
 
 /**
- * One client's jobs with the same priority and requirements, in order. Subtasks go first: starting more top-level jobs
- * would only add more tasks that wait for their subtasks.
+ * One client's jobs with the same priority and requirements, oldest first, however late they became ready. Subtasks go
+ * first: starting more top-level jobs would only add more tasks that wait for their subtasks.
  */
 export class ClientQueue {
   readonly #nested = new JobList();
@@ -79,7 +92,7 @@ export class Level {
   }
 }
 
-/** Jobs by priority, then by client and requirements. Adding and removing take constant time within a priority. */
+/** Jobs by priority, then by client and requirements. */
 export class JobQueue {
   /** In descending order of priority. Only the level of the default priority can be empty. */
   readonly levels = [new Level(0)];
@@ -92,15 +105,13 @@ export class JobQueue {
     this.#isPlain = isPlain;
   }
 
-  /** `place` is the job to insert after, or true for the front of the queue, or false for the back. */
-  add(job: Job, place: Job | boolean): void {
+  add(job: Job, isFirst: boolean): void {
     const at = this.#indexOf(job.priority);
     if (this.levels[at]?.priority !== job.priority) this.levels.splice(at, 0, new Level(job.priority));
     const level = this.levels[at]!;
     const isPlain = this.#isPlain(job);
     const queue = isPlain ? queueIn(level.plain, job.owner) : queueIn(level.special, keyOf(job));
-    if (typeof place === "boolean") queue.listFor(job).add(job, place);
-    else queue.listFor(job).insert(job, place);
+    queue.listFor(job).add(job, isFirst);
     this.#count(level, queue, isPlain, 1);
   }
 

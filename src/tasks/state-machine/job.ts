@@ -110,6 +110,8 @@ class TaskJob {
   worker = 0;
   /** The current attempt does not share its process with jobs that must survive if it is killed. */
   isIsolated = false;
+  /** The caller or a waiting job relies on the report of this one's end, so its worker must not batch that. */
+  isAwaited: boolean;
   /** The job stays `waiting`, or out of the cluster's queue, until the event "resume". */
   isPostponed = false;
   /** The job is queued ahead of its client's other jobs with the same priority and requirements. */
@@ -118,14 +120,15 @@ class TaskJob {
   isShared = false;
   /** The job's worker died while it ran other jobs too. It now runs alone, so only the culprit dies again. */
   isSuspect = false;
-  /** Until the job is first assigned, the number of a job behind which it can start as soon as anywhere, or 0. */
+  /** Until the job is assigned, the number of a job that has stored its results, and may not be reported yet. Or 0. */
   predecessor = 0;
   /** When the job's timer fires, if it has one. */
   timerAt: number | undefined;
-  /** Links of the `JobQueue` list that the job is in. */
+  /** The job's place in its `JobQueue` list. */
+  rank = 0;
   previous: TaskJob | undefined;
   next: TaskJob | undefined;
-  /** The jobs between this one and `next`. Never empty. */
+  /** The jobs that were queued next. Never empty. */
   pack: Pack | undefined;
   /** The node that has been granted the job. The cluster sets it, and the state machine never reads it. */
   node: string | undefined;
@@ -142,6 +145,7 @@ class TaskJob {
     this.call = call;
     this.owner = parentJob?.owner ?? owner;
     this.parent = parent;
+    this.isAwaited = call.onEnd !== undefined;
     this.priority = call.options.priority ?? parentJob?.priority ?? 0;
     this.cpus = call.options.cpus ?? 1;
     this.scope = parentJob === undefined ? 0 : isKillable(parentJob) ? parentJob.number : parentJob.scope;

@@ -125,11 +125,11 @@ export class State {
   }
 
   /**
-   * The only way to change a job's state. For "assigned", set `job.worker` first. For `place`, see `JobQueue.add`.
+   * The only way to change a job's state. For "assigned", set `job.worker` first. `isFirst` puts it ahead in its queue.
    *
    * @throws Error if the table of transitions forbids the change, which is a bug in the scheduler
    */
-  transition(job: Job, to: JobState, place: Job | boolean = false): void {
+  transition(job: Job, to: JobState, isFirst = false): void {
     const from = job.state;
     if (!(TRANSITIONS[from] as readonly JobState[]).includes(to))
       throw new Error(`The scheduler cannot move task "${job.call.task}" from ${from} to ${to}. Please report this.`);
@@ -137,7 +137,7 @@ export class State {
     job.state = to;
     if (job.timerAt !== undefined) this.setTimer(job, undefined);
     this.#queueOf(job, from)?.remove(job);
-    this.#queueOf(job, to)?.add(job, place);
+    this.#queueOf(job, to)?.add(job, isFirst);
     if (job.cpus > 0) this.delayedCount += Number(to === "delayed") - Number(from === "delayed");
     if (job.worker !== 0) this.#updateWorker(job, from, to);
     else if (job.call.actor !== undefined) this.#updateActors(job, from, to);
@@ -167,11 +167,7 @@ export class State {
     leader.pack = undefined;
     this.leaders.delete(leader);
     this.#countPacked(leader, -pack.size);
-    let previous = leader;
-    for (const job of pack.unpack()) {
-      this.transition(job, "ready", previous);
-      previous = job;
-    }
+    for (const job of pack.unpack()) this.transition(job, "ready");
   }
 
   #countPacked(leader: Job, change: number): void {

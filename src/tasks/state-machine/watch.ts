@@ -1,7 +1,6 @@
 /** What the scheduler does as time passes. One timer serves the whole pool, so short tasks never need their own. */
 
-import { MAX_AHEAD } from "../protocol/pacing.ts";
-import { POOL_POLL_MS, STALL_MS, SUBTASK_STALL_MS, WORKER_POLL_MS } from "../timeouts.ts";
+import { IMBALANCE_POLL_MS, POOL_POLL_MS, STALL_MS, SUBTASK_STALL_MS, WORKER_POLL_MS } from "../timeouts.ts";
 import { inspect, probe, watchCondemned } from "./cancel.ts";
 import { isUnconfirmed, type Job } from "./job.ts";
 import { stop, stopIdle } from "./scale.ts";
@@ -10,26 +9,21 @@ import type { Worker } from "./worker.ts";
 
 export function tick(state: State): void {
   state.tickAt = Number.POSITIVE_INFINITY;
+  const excess = state.usedSlots - state.config.slots;
   for (const worker of state.workers.values()) {
     if (worker.phase === "stopping") continue;
     // Workers are sent short tasks in advance. If one turns out to be slow, reassign those queued behind it.
-    const isSlow = worker.hasQueue && state.now - worker.since >= WORKER_POLL_MS;
-    // A long chain was queued while the pool had nothing else to do.
-    const isInTheWay = worker.active > MAX_AHEAD && (hasUnrelatedJobs(state) || worker.phase !== "ready");
-    if (isSlow || isInTheWay) recallQueued(state, worker);
+    const isSlow = worker.hasQueue && state.now - worker.since >= (excess < 0 ? IMBALANCE_POLL_MS : WORKER_POLL_MS);
+    // Nor may they start while resumed tasks exceed the slots.
+    const mustReturn = isSlow || (worker.hasQueue && excess > 0);
+    if (mustReturn) recallQueued(state, worker);
     if (worker.killAt <= state.now) stop(state, worker, "kill");
     else if (worker.phase === "condemned") watchCondemned(state, worker);
-    else if (isSlow || worker.watched > 0) inspect(state, worker, [...worker.jobs.values().filter(isWorthInspecting)]);
+    else if (mustReturn || worker.watched > 0)
+      inspect(state, worker, [...worker.jobs.values().filter(isWorthInspecting)]);
   }
   stopIdle(state);
   if (!state.hasReportedStall) checkStall(state);
-}
-
-// Whether a ready job is next in its queue, and does not just continue a chain.
-function hasUnrelatedJobs({ ready }: State): boolean {
-  return ready.levels.some(
-    ({ plain, special }) => special.size > 0 || plain.values().some(({ first }) => first!.predecessor === 0),
-  );
 }
 
 function isWorthInspecting({ cpus, state }: Job): boolean {
@@ -53,8 +47,11 @@ export function scheduleTick(state: State): void {
   state.effects.push({ type: "setTick", ms });
 }
 
-function nextTickMs({ workers, jobs, minWorkers, spawnAt, config }: State): number {
-  for (const worker of workers.values()) if (worker.hasQueue || worker.watched > 0) return WORKER_POLL_MS;
+function nextTickMs(state: State): number {
+  const { workers, jobs, minWorkers, spawnAt, config } = state;
+  for (const worker of workers.values())
+    if (worker.hasQueue) return state.usedSlots === config.slots ? WORKER_POLL_MS : IMBALANCE_POLL_MS;
+  for (const worker of workers.values()) if (worker.watched > 0) return WORKER_POLL_MS;
   if (workers.size > minWorkers) return Math.max(WORKER_POLL_MS, Math.min(POOL_POLL_MS, config.idleMs));
   const lacksWorkers = workers.size < minWorkers && Number.isFinite(spawnAt);
   return jobs.size > 0 || lacksWorkers ? POOL_POLL_MS : Number.POSITIVE_INFINITY;

@@ -1,3 +1,4 @@
+import { MAX_UNSTORED } from "../protocol/pacing.ts";
 import type { Job } from "./job.ts";
 
 /**
@@ -27,7 +28,7 @@ export class Worker {
   wide: Job | undefined;
   /** The number of tasks that wait for an object or for store space, as last reported. */
   reportedBlocked = 0;
-  /** The blocked tasks only wait for their arguments, or for space for their results. No function is running. */
+  /** The blocked tasks only wait for space for their results. No function is running. */
   isVacant = false;
   /** A task is blocking the worker's thread in a synchronous wait. */
   isThreadBlocked = false;
@@ -73,6 +74,8 @@ export class Worker {
   /** The number of the pool's slots that this worker occupies. */
   get slots(): number {
     if (this.isThreadBlocked || this.active === 0) return 0;
+    // With that many results waiting for space, a worker keeps its slot for their consumers, if it can still take any.
+    if (this.phase === "retiring" && this.isVacant && this.blocked >= MAX_UNSTORED) return 0;
     return this.wide !== undefined && this.blocked === 0 ? this.wide.cpus : 1;
   }
 

@@ -12,7 +12,7 @@ import { Cancellation, contextOf, runInContext } from "../client/context.ts";
 import { isIterator } from "../client/returned.ts";
 import { freeArguments, isPending, resolveArguments } from "../protocol/arguments.ts";
 import { setRelocation, withoutFingerprints } from "../protocol/definitions.ts";
-import { cancelledCall, failureOf, rejectResults } from "../protocol/failure.ts";
+import { cancelledCall, errorTextOf, type Failure, failureOf, rejectResults } from "../protocol/failure.ts";
 import {
   type ActorMessage,
   type ActorTraits,
@@ -50,6 +50,7 @@ export class ActorRunner {
   readonly #queue: QueuedCall[] = [];
   /** Undefined until the actor is constructed, and again once it is stopping. */
   #object: Instance | undefined;
+  #undisposed: Instance | undefined;
   readonly #running = new Map<number, Cancellation>();
   /** Provides the signal of the constructor, and of whatever that has started. */
   readonly #life = new Cancellation();
@@ -113,15 +114,21 @@ export class ActorRunner {
 
   /** Ends the calls, runs the actor's dispose method, and notifies the host. */
   async dispose(): Promise<void> {
-    const object = this.#object;
     this.end();
+    this.#send({ disposed: true, thrown: await this.runDisposer() });
+  }
+
+  /** Runs the dispose method once. Returns the text of its error, and logs that, because often nobody is waiting. */
+  async runDisposer(): Promise<string | undefined> {
+    const object = this.#undisposed;
+    this.#undisposed = undefined;
     try {
       if (object !== undefined) await inEmptyContext(() => disposerOf(object)?.());
+      return undefined;
     } catch (error) {
-      // Only logged, because often nobody is waiting for the actor to stop.
       console.error(`The dispose method of actor "${withoutFingerprints(this.#message.type)}" failed:`, error);
+      return attempt(() => String(error)) || "an error";
     }
-    this.#send({ disposed: true });
   }
 
   async #construct(): Promise<void> {
@@ -144,6 +151,7 @@ export class ActorRunner {
       const { onRestart } = isRestart ? object : ({} as Instance);
       if (typeof onRestart === "function") await runInContext(context, () => onRestart.call(object));
       this.#object = object;
+      this.#undisposed = object;
       const traits: ActorTraits = {
         hasWith: typeof object.with === "function",
         members: attempt(() => membersOf(object, Type)),
@@ -203,6 +211,7 @@ export class ActorRunner {
       results: [refsOf(this.#store).borrowAt(result)],
       mayRetry: false,
       assignment: this.#assignmentOf(job),
+      onFailure: this.#message.reportsErrors ? this.#errorReporter(task) : undefined,
       // A caller that gives up fails the result first. Its cancellation may still be on the way.
       mayStart: () => pendingOf(this.#store).isPending(refAt(result)),
     };
@@ -220,6 +229,11 @@ export class ActorRunner {
     this.#report(job);
     this.#next();
     if (this.#wasLone && this.#running.size === 0) this.#onIdle?.();
+  }
+
+  #errorReporter(task: string): (failure: Failure) => void {
+    const start = now();
+    return failure => this.#send({ threw: task, error: errorTextOf(failure), durationMs: now() - start });
   }
 
   // Batches the reports of finished calls. The delay is harmless: callers read their results from the store.

@@ -24,7 +24,7 @@ export interface UsedArguments {
 export interface PendingResults {
   readonly task: string;
   readonly results: readonly ObjectRef[];
-  readonly cancellation: { readonly signal: AbortSignal; readonly isAbandoned: boolean };
+  readonly cancellation: { readonly signal: AbortSignal; readonly isAbandoned: boolean; abort(): void };
   readonly used: UsedArguments;
   /** Collects the errors that end the call without being thrown by it. Only set if a propagator waits for them. */
   readonly errors?: unknown[] | undefined;
@@ -81,9 +81,9 @@ export async function putWhenFits(
   signal: AbortSignal,
   used: UsedArguments,
 ): Promise<MeasuredObject | undefined> {
-  const wait = { timeoutMs: STREAM_SPACE_TIMEOUT_MS, signal, [OVERFLOWS]: true };
+  const wait = { timeout: STREAM_SPACE_TIMEOUT_MS, signal, [OVERFLOWS]: true };
   try {
-    return await watchWait(store, valuesOf(store).writer.putAsync(value, wait, "transient"), used);
+    return await watchWait(store, valuesOf(store).writer.putAsync(value, wait, false), used);
   } catch (error) {
     if (signal.aborted) return undefined;
     throw error;

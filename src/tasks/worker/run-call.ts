@@ -11,8 +11,9 @@ import { type ArgumentList, restoreContext } from "../client/propagation.ts";
 import { isIterator, ownTurn, whenReturned } from "../client/returned.ts";
 import { functionOf, type SentCode, type TaskFunction } from "../client/sent-functions.ts";
 import { retriesOf } from "../client/task.ts";
-import { awaitArguments, isPending, resolveArguments } from "../protocol/arguments.ts";
-import { type Failure, failureOf, rejectResults } from "../protocol/failure.ts";
+import { isStored, resolveArguments } from "../protocol/arguments.ts";
+import { ActorDiedError } from "../protocol/errors.ts";
+import { type Failure, failureOf, rejectResults, requestedErrors } from "../protocol/failure.ts";
 import type { Assignment } from "../protocol/messages.ts";
 import { retryDelay } from "../protocol/pacing.ts";
 import type { Outcome } from "../state-machine/events.ts";
@@ -38,8 +39,6 @@ export interface RunnableCall extends Pick<UsedArguments, "makeRoom"> {
   readonly isOnNode?: boolean | undefined;
   /** Whether the task is retried if this process dies. */
   readonly retriesOnCrash?: boolean;
-  /** Called once the arguments are ready. If it returns a promise, it is called again once that has resolved. */
-  readonly pause?: (() => Promise<void> | undefined) | undefined;
   /** Called once the arguments are ready, just before the function. Returns false if the call was cancelled. */
   readonly mayStart?: () => boolean;
   /** Returns false if the call was recalled before it started. Its arguments may be gone, and it may run elsewhere. */
@@ -94,6 +93,8 @@ type FailingCall = Pick<RunnableCall, "task" | "results" | "onFailure"> & Pick<P
 
 function fail(store: Store, { task, results, onFailure, errors }: FailingCall, error: unknown): Outcome {
   errors?.push(error);
+  // Whoever stopped the actor did not ask for this call to fail too, so an unread failure must still be reported.
+  if (error instanceof ActorDiedError) requestedErrors.delete(error);
   const failure = failureOf(error, { task, pid: process.pid });
   onFailure?.(failure);
   rejectResults(store, results, failure);
@@ -109,7 +110,7 @@ async function callFunction(
   cancellation: Cancellation,
   onSent: (sent: TaskFunction) => void,
 ): Promise<Delivery | undefined> {
-  const { task, job, each, args, results, pause, mayStart, onStored, onFailure, retriesOnCrash = false } = runnable;
+  const { task, job, each, args, results, mayStart, onStored, onFailure, retriesOnCrash = false } = runnable;
   const { mayRetry, isOnNode, makeRoom } = runnable;
   const stored = (await (runnable.copiedArgs ?? store.get(args))) as ArgumentList;
   const list = stored.slice(defined === undefined ? 1 : 0);
@@ -117,17 +118,11 @@ async function callFunction(
   if (defined === undefined) onSent(found);
   const { run, options } = found;
   let values = list as never[];
-  if (each) await awaitArguments(store, list, cancellation.signal);
-  else if (list.some(one => one instanceof ObjectRef)) values = await resolveArguments(store, list, cancellation);
-  for (;;) {
-    const turn = ownTurn();
-    if (turn !== undefined) await turn;
-    const paused = pause?.();
-    if (paused === undefined) break;
-    await paused;
-  }
+  if (!each && list.some(one => one instanceof ObjectRef)) values = await resolveArguments(store, list, cancellation);
+  const turn = ownTurn();
+  if (turn !== undefined) await turn;
   if (cancellation.isAborted || mayStart?.() === false) return undefined;
-  const isList = results.length > 1 || (!each && options.returns === 1);
+  const isList = results.length > 1 || (!each && (stored.returns ?? options.returns) === 1);
   const { context } = stored;
   const errors: unknown[] | undefined = context && [];
   const used = { args, isNeeded: retriesOnCrash, makeRoom, code: defined === undefined ? stored[0] : undefined };
@@ -149,21 +144,21 @@ async function callFunction(
   const running = contextOf(task, job, cancellation, runnable.assignment);
   const call = () =>
     each
-      ? runEach(store, found, { args, list, mayRetry, isOnNode, errors }, running, deliver)
+      ? runEach(store, found, { args, list, shared: stored.shared, mayRetry, isOnNode, errors }, running, deliver)
       : whenReturned(() => run(...values), deliver);
   const delivery = runInContext(running, context ? () => restoreContext(context, call, errors!) : call);
   return delivery instanceof Promise ? await delivery : delivery;
 }
 
 type Chunk = Pick<RunnableCall, "args" | "mayRetry" | "isOnNode"> &
-  Pick<PendingResults, "errors"> & { readonly list: unknown[] };
+  Pick<PendingResults, "errors"> & { readonly list: unknown[]; readonly shared: ArgumentList["shared"] };
 
 // Runs a `map` chunk. Refs are read one at a time, because their objects may not all fit in the store. Retries are per
 // item, so earlier items do not run again.
 async function runEach(
   store: Store,
   { run, options }: TaskFunction,
-  { args, list: items, mayRetry, isOnNode, errors }: Chunk,
+  { args, list: items, shared, mayRetry, isOnNode, errors }: Chunk,
   running: JobContext,
   deliver: (results: unknown[]) => Delivery,
 ): Promise<Delivery> {
@@ -177,15 +172,17 @@ async function runEach(
     results.push(valuesOf(store).codec.preserve(result));
     return undefined;
   };
+  let rest: never[] | undefined;
   for (let retries = 0; ; ) {
     signal.throwIfAborted();
+    rest ??= shared ? await resolveArguments(store, await store.get(shared, { signal }), running) : [];
     running.attempt = attempt + retries;
     const item = items[results.length];
     const value = item instanceof ObjectRef ? await store.get(item, { signal }) : item;
     const turn = ownTurn();
     if (turn !== undefined) await turn;
     try {
-      const returned = whenReturned(() => inChunkContext(run, value as never), collect);
+      const returned = whenReturned(() => inChunkContext(run, value as never, ...rest!), collect);
       const delivery = returned instanceof Promise ? await returned : returned;
       if (delivery !== undefined) return delivery;
       retries = 0;
@@ -198,7 +195,8 @@ async function runEach(
         return { outcome: "retry" };
       }
       await pause(retryDelay(options, retries++, random()), signal);
-      // Reload the item, since the failed attempt may have mutated it. The stored list ends with the items.
+      // Reload the arguments, since the failed attempt may have mutated them. The stored list ends with the items.
+      rest = undefined;
       items[results.length] = ((await store.get(args)) as unknown[]).at(results.length - items.length);
     }
   }
@@ -220,7 +218,7 @@ function storeResults(
   try {
     if (isIterator(value)) {
       // An abandoned earlier attempt may still have yielded a value after this retry was scheduled.
-      if (retriesOf(options) > 0 && results.length > 1 && !isPending(store, results[1]!))
+      if (retriesOf(options) > 0 && results.length > 1 && isStored(store, results[1]!))
         throw new Error("the generator cannot run again, because an earlier attempt has yielded a value");
       return outcomeOf(store, pending, sendStream(store, pending, value, mayRetry ? options.retryOn : undefined));
     }
@@ -250,7 +248,7 @@ async function fulfilAll(
     const waiting = fulfilWhenFits(store, results[rest.length - 1]!, rest.pop(), used);
     if (waiting === undefined) continue;
     try {
-      rest = rest.map(value => copies.use(valuesOf(store).codec.encodeCopy(value)));
+      rest = rest.map(value => copies.use(valuesOf(store).codec.encoder.encodeCopy(value)));
     } finally {
       await waiting;
     }

@@ -1,7 +1,9 @@
 /** The life of a worker or actor process: it opens the pool's store and runs the calls sent by the host. */
 
 import { closeSync } from "node:fs";
+import { race } from "../../base/async/race.ts";
 import { PACKAGE_ROOT } from "../../base/package-root.ts";
+import { timeouts } from "../../base/timeouts.ts";
 import { symbols } from "../../native/symbols.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import { findEmptyContext, inEmptyContext } from "../../runtime/context/empty-context.ts";
@@ -20,25 +22,18 @@ import { enterPool } from "../client/current.ts";
 import { hasStopHooks, runStopHooks, whenStopHookExists } from "../client/stop-hooks.ts";
 import { LinkedPool } from "../link/linked-pool.ts";
 import { thisNode } from "../protocol/failure.ts";
-import { MessageLink } from "../protocol/message-link.ts";
-import {
-  type FromWorker,
-  type Inherited,
-  type OpenMessage,
-  TASK_PROTOCOL,
-  type ToClient,
-  type ToWorker,
-  type WorkerCommands,
-} from "../protocol/messages.ts";
-import { WorkerStateView } from "../protocol/worker-state.ts";
+import { LINK_BYTES, MessageLink } from "../protocol/message-link.ts";
+import type { FromWorker, Inherited, OpenMessage, ToClient, ToWorker, WorkerCommands } from "../protocol/messages.ts";
+import { OWN_RELEASE } from "../protocol/release.ts";
+import { WorkerState } from "../protocol/worker-state.ts";
 import { BLOCKED_REPORT_DELAY_MS, WORKER_LOCK_TIMEOUT_MS } from "../timeouts.ts";
 import { ActorRunner } from "./actor-runner.ts";
 import { forwardLines, type LineListener, prefixConsole, writeSynchronously } from "./console.ts";
 import { discardBufferedErrors } from "./replay.ts";
 import { Runner } from "./runner.ts";
 
-/** The inherited descriptor of the `WorkerState` file. Actor processes have none. */
-const STATE_FILE = 3;
+/** The inherited descriptor of the memory that this process shares with its host. */
+const SHARED_FILE = 3;
 
 let sendToParent: ((message: object) => unknown) | undefined;
 
@@ -60,10 +55,13 @@ function onIdle(): void {
 }
 
 let settings: OpenMessage;
+let state: WorkerState;
 let store: Store;
 let runner: Runner | undefined;
 let pool: LinkedPool;
 let actor: ActorRunner;
+/** Resolves when the actor's dispose method has returned, or its time is over. */
+let disposal: Promise<unknown> | undefined;
 let forward: LineListener | undefined;
 let isStopping = false;
 
@@ -82,9 +80,8 @@ export function runWorker(replay?: () => Promise<void>): void {
   // Exit with the host, since nothing can use this worker's results without it.
   process.on("disconnect", () => {
     link.poll();
-    stop();
+    void stop();
   });
-  whenStopHookExists(() => send({ hasStopHooks: true }));
   ignoreSignals();
   writeSynchronously();
   prefixConsole((lines, isError) => forward?.(lines, isError));
@@ -92,7 +89,7 @@ export function runWorker(replay?: () => Promise<void>): void {
   replayed = replay?.().then(ignoreSignals);
 }
 
-function stop(): void {
+async function stop(): Promise<void> {
   if (isStopping) return;
   isStopping = true;
   discardBufferedErrors();
@@ -100,6 +97,7 @@ function stop(): void {
   const code = runner?.hasRunningTasks ? 1 : 0;
   abortedCalls.areAbandoned = true;
   (runner ?? actor)?.end();
+  if (actor !== undefined) await (disposal ?? race(actor.runDisposer(), { timeoutMs: timeouts.actorDisposeMs }));
   if (!hasStopHooks() && abortedCalls.unfinished.count === 0) process.exit(code);
   void runStopHooks().finally(() => process.exit(code));
 }
@@ -116,21 +114,25 @@ function ignoreSignals(): void {
   }
 }
 
-async function start(open: OpenMessage, inherited: Inherited | undefined): Promise<void> {
+async function start(open: OpenMessage, inherited: Inherited): Promise<void> {
   settings = open;
   thisNode.name = open.node;
   early = [];
   // Have the kernel kill this process and its subprocesses when its parent exits. A busy worker would not notice.
   symbols().plasmid_end_with(settings.parent);
-  if (inherited?.linkFile !== undefined) attachLink(inherited.linkFile);
+  const memory = mapFile(SHARED_FILE);
+  closeSync(SHARED_FILE);
+  link.attach(memory, "worker");
+  state = new WorkerState(memory, LINK_BYTES);
+  whenStopHookExists(() => state.delayExit(timeouts.stopHookMs));
   // Set environment variables, so that the pool's options also apply to the stores and caches that tasks open.
   if (open.polling === false) process.env.PLASMID_POLLING = "0";
-  if (open.gc !== undefined && open.gc !== defaultMode()) process.env.PLASMID_GC = open.gc;
+  if (open.gc !== defaultMode()) process.env.PLASMID_GC = open.gc;
   await findEmptyContext();
   await replayed;
-  if (inherited !== undefined) await inherit(inherited);
+  await inherit(inherited);
   store = openStore(settings);
-  const { modules = [] } = settings;
+  const { modules } = settings;
   importClasses(store, modules === true ? undefined : file => checkServed(file, modules));
   // The store is shared by all tasks in this process, so a task's `using` block must not close it.
   attachmentOf(store).staysOpen = true;
@@ -140,7 +142,7 @@ async function start(open: OpenMessage, inherited: Inherited | undefined): Promi
   // While `getSync` blocks this thread, on any store, the host starts another worker: the awaited object may come from a
   // task that is still queued.
   watchBlocking({ delayMs: BLOCKED_REPORT_DELAY_MS, onChange: onBlocking });
-  send({ ready: true, sharesIds: true });
+  send({ ready: true });
   const waiting = early;
   early = undefined;
   if (!isStopping) for (const message of waiting) receive(message);
@@ -159,16 +161,11 @@ function onBlocking(isBlocked: boolean): void {
   send({ isBlocked });
 }
 
-function attachLink(file: number): void {
-  link.attach(mapFile(file), "worker");
-  closeSync(file);
-}
-
 const dispatch = dispatcher<WorkerCommands, [], ToClient>({
   open: ({ open, inherited }) => void start(open, inherited),
   run: message => {
     if (runner === undefined) {
-      runner = new Runner(store, settings, new WorkerStateView(STATE_FILE), send, onIdle);
+      runner = new Runner(store, settings, state, send, onIdle);
       catchStrayErrors(runner);
     }
     runner.add(message);
@@ -178,9 +175,9 @@ const dispatch = dispatcher<WorkerCommands, [], ToClient>({
   },
   call: ({ call }) => actor.add(call),
   cancel: ({ cancel }) => (runner ?? actor)?.cancel(cancel),
-  dispose: () => void actor.dispose(),
-  probe: () => send({ answered: true }),
-  stop,
+  dispose: () => (disposal = race(actor.dispose(), { timeoutMs: timeouts.actorDisposeMs })),
+  probe: () => send({ answered: true, ...OWN_RELEASE }),
+  stop: () => void stop(),
   taken: message => pool.onTaken(message),
 });
 
@@ -197,7 +194,7 @@ function openStore({ store: name, directory, code, polling }: OpenMessage): Stor
       mustExist: true,
       code,
       polling,
-      lockTimeoutMs: WORKER_LOCK_TIMEOUT_MS,
+      lockTimeout: WORKER_LOCK_TIMEOUT_MS,
     });
     attachmentOf(store).spilled.copyWhenFull();
     return store;
@@ -209,13 +206,7 @@ function openStore({ store: name, directory, code, polling }: OpenMessage): Stor
 
 /** Replays the host's startup: runs its preloads, then changes to its working directory. */
 async function inherit(inherited: Inherited): Promise<void> {
-  const { preloads, cwd, bunOptions, protocol = TASK_PROTOCOL, sharesPackage } = inherited;
-  if (protocol !== TASK_PROTOCOL) {
-    console.error(
-      `This bundle uses task protocol ${TASK_PROTOCOL}, but its host uses ${protocol}. Use one release for both.`,
-    );
-    process.exit(1);
-  }
+  const { preloads, cwd, bunOptions, sharesPackage } = inherited;
   if (bunOptions !== undefined) process.env.BUN_OPTIONS = bunOptions;
   if (sharesPackage)
     (
@@ -227,9 +218,10 @@ async function inherit(inherited: Inherited): Promise<void> {
       // bun-ignore TS100064: the workers of a compiled program get no preloads here.
       await import(resolveFrom(preload, start));
     } catch (error) {
-      // Only warn: a preload that listens on a port or uses bun:test fails in a worker, and tasks rarely need it.
+      // Tasks must not run with half of the application's set-up.
       const advice = "Skip what only the application needs if process.env.PLASMID_TASK_WORKER is set.";
-      process.emitWarning(`The preload ${preload} failed in a worker: ${error}\n${advice}`, "PlasmidWarning");
+      console.error(`The preload ${preload} failed in a worker: ${error}\n${advice}`);
+      process.exit(1);
     }
   }
   if (cwd !== undefined) process.chdir(cwd);

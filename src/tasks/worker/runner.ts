@@ -1,10 +1,10 @@
 import { reader } from "../../codec/automatic/reader.ts";
 import { refAt } from "../../object/ref.ts";
 import { inEmptyContext } from "../../runtime/context/empty-context.ts";
-import { now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
+import { inNextTurn, now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { attachmentOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import { threadWaits, watchWaitsOf } from "../../store/wait/thread-waits.ts";
+import { watchWaitsOf } from "../../store/wait/thread-waits.ts";
 import { Cancellation } from "../client/context.ts";
 import { definedTasks, type Task } from "../client/task.ts";
 import { setRelocation } from "../protocol/definitions.ts";
@@ -19,17 +19,14 @@ import {
   type Stamp,
   type WorkerCommands,
 } from "../protocol/messages.ts";
-import { aheadAfter } from "../protocol/pacing.ts";
-import type { WorkerStateView } from "../protocol/worker-state.ts";
+import { aheadAfter, MAX_UNSTORED } from "../protocol/pacing.ts";
+import type { WorkerState } from "../protocol/worker-state.ts";
 import type { Outcome } from "../state-machine/events.ts";
 import { IDLE_TASK_POLL_MS, MEMORY_SAMPLE_INTERVAL_MS, TASK_REPORT_DELAY_MS } from "../timeouts.ts";
 import { largeResultBytes, unstoredResults, watchSpace } from "./fulfil.ts";
 import { importModule } from "./import-module.ts";
 import { privateMemory } from "./private-memory.ts";
 import { type RunnableCall, runCall } from "./run-call.ts";
-
-/** Once this many results wait for store space, a worker starts only tasks that may free some. */
-const MAX_UNSTORED = 8;
 
 /** The part of the store that the workers of a pool may fill with the results of tasks that were sent in advance. */
 const BATCH_SHARE = 1 / 16;
@@ -58,23 +55,25 @@ interface RunningCall {
   /** See `largeResultBytes`. */
   readonly mark: number;
   readonly cancellation: Cancellation;
+  /** The number of its pending waits for the store. */
+  waits: number;
   isReported: boolean;
   error: ErrorText | undefined;
 }
 
 /**
- * Runs a worker's tasks one at a time. The next can start while one waits for its arguments or for space, and, unless it
- * is `APART`, while a function waits.
+ * Runs a worker's tasks one at a time. The next can start while a result waits for space, and, unless it is `APART`, while
+ * a function waits.
  */
 export class Runner {
   readonly #store: Store;
   readonly #send: Send;
-  readonly #state: WorkerStateView;
+  readonly #state: WorkerState;
   /** The host's start time on this process's monotonic clock. */
   readonly #origin: number;
   readonly #open: OpenMessage;
   readonly #onIdle: () => void;
-  /** Whether the last message found this worker idle, and had one task or a chain: only the first takes no refs. */
+  /** Whether the last message found this worker idle, and had one task. */
   #wasLone = false;
   readonly #queue: QueuedCall[] = [];
   readonly #running = new Map<number, RunningCall>();
@@ -83,12 +82,12 @@ export class Runner {
   #startedCount = 0;
   /** The numbers of the tasks whose modules are being imported. */
   readonly #importing: number[] = [];
-  /** The jobs with a slot whose functions have been called, and whose results are not stored yet. */
+  /** The running jobs with a slot whose results are not stored yet. */
   readonly #begun = new Set<number>();
-  /** The number of tasks that are ready, but paused because they must not run alongside the jobs in `#begun`. */
-  #paused = 0;
-  /** Argument waits beyond each task's first. They are subtracted so that a task counts as blocked only once. */
-  #surplusWaits = 0;
+  /** The running calls with a slot that have pending waits. */
+  readonly #waiting = new Set<RunningCall>();
+  /** Those of them that have been waiting while the thread was free. Others may still be computing. */
+  readonly #idle = new Set<RunningCall>();
   /** The number of running tasks with `cpus: 0`. */
   #light = 0;
   /** The task definitions received from the host, indexed by task number. */
@@ -123,17 +122,14 @@ export class Runner {
   #timer: Timeout | undefined;
 
   /** `onIdle` is called when a task that arrived alone has finished. */
-  constructor(store: Store, open: OpenMessage, state: WorkerStateView, send: Send, onIdle: () => void) {
+  constructor(store: Store, open: OpenMessage, state: WorkerState, send: Send, onIdle: () => void) {
     this.#onIdle = onIdle;
     this.#store = store;
     this.#send = send;
     this.#state = state;
     this.#origin = open.origin - performance.timeOrigin;
     this.#open = open;
-    // Unlimited if the host does not take back queued tasks on request.
-    const sharers = open.takesBack ? open.workers : 0;
-    this.#maxBatchBytes = (BATCH_SHARE * attachmentOf(store).segment.capacityMiB * 2 ** 20) / sharers;
-    threadWaits.onChange = () => this.#watch();
+    this.#maxBatchBytes = (BATCH_SHARE * attachmentOf(store).segment.capacityMiB * 2 ** 20) / open.workers;
     watchSpace(isFull => {
       this.#isFull = isFull;
       this.#send({ isFull });
@@ -143,7 +139,7 @@ export class Runner {
 
   add({ run, tasks, more, stamps, assignments }: WorkerCommands["run"]): void {
     if (this.#running.size === 0) this.#since = now();
-    this.#wasLone = this.#running.size === 0;
+    this.#wasLone = this.#running.size === 0 && run.length === Run.size;
     this.#batchBytes = 0;
     for (const task of tasks) this.#tasks.push(task);
     for (const module in stamps) this.#unverified.set(module, stamps[module]!);
@@ -153,12 +149,11 @@ export class Runner {
       const number = run[at + Run.task]!;
       const flags = run[at + Run.flags]!;
       const ticket = run[at + Run.ticket]!;
-      if (at > 0 && (flags & RunFlag.CONSUMES) === 0) this.#wasLone = false;
       const { task, each } = this.#tasks[number]!;
       // Borrowed refs are enough: the host keeps these objects alive until the job is reported done.
       const results = [refsOf(this.#store).borrowAt(run, at + Run.result)];
       if (others !== undefined) results.push(...(others.get(job) ?? []).map(words => refAt(words)));
-      const begin = () => this.#begin(call);
+      const begin = () => !this.#hasEnded && this.#state.begin(ticket);
       const call: QueuedCall = {
         task,
         each,
@@ -176,7 +171,6 @@ export class Runner {
         isAwaited: (flags & RunFlag.AWAITED) !== 0,
         consumes: (flags & RunFlag.CONSUMES) !== 0,
         ticket,
-        pause: () => (this.#mustKeepApart(call) && this.#state.pause(ticket) ? this.#pause() : undefined),
         mayStart: begin,
         mayFail: begin,
         onStored: outcome => (call.isAwaited ? this.#report(job, outcome) : this.#begun.delete(job)),
@@ -217,7 +211,7 @@ export class Runner {
     if (!retriesOnCrash)
       this.#reject(culprit.call, new Failure({ kind: "died", message, task, pid: process.pid, node: thisNode.name }));
     culprit.cancellation.abort();
-    this.#finish(culprit.call, retriesOnCrash ? "retry" : "failed");
+    this.#finish(culprit, retriesOnCrash ? "retry" : "failed");
     return true;
   }
 
@@ -233,23 +227,6 @@ export class Runner {
 
   #mustKeepApart({ isApart, ticket }: QueuedCall): boolean {
     return isApart && !this.#isVacant && this.#state.canReturn(ticket);
-  }
-
-  // Gives the host time to recall a task. The task is not counted as blocked meanwhile, so the host sees it as queued.
-  async #pause(): Promise<void> {
-    this.#paused++;
-    this.#watch();
-    await new Promise<void>(resolve => startTimeout(resolve, IDLE_TASK_POLL_MS));
-    this.#paused--;
-  }
-
-  #begin({ job, ticket, isLight }: QueuedCall): boolean {
-    // Recount now: this task may still count as waiting for its arguments, and no timer can fire while it computes.
-    if (this.#blocked > 0) this.#countBlocked();
-    if (this.#hasEnded || !this.#state.begin(ticket)) return false;
-    if (!isLight && this.#running.has(job)) this.#begun.add(job);
-    this.#watch();
-    return true;
   }
 
   #next(): void {
@@ -281,20 +258,24 @@ export class Runner {
     return at < 0 ? undefined : this.#queue.splice(at, 1)[0];
   }
 
-  // The caller may be a timer or the end of another task, whose context the new one must not inherit.
   #start(call: QueuedCall): void {
-    void inEmptyContext(() => this.#run(call));
-  }
-
-  async #run(call: QueuedCall): Promise<void> {
-    const { job, number } = call;
-    const { module, task, code, relocation } = this.#tasks[number]!;
     const cancellation = new Cancellation();
     const mark = valuesOf(this.#store).writer.requestedBytes;
-    this.#running.set(job, { call, start: now(), mark, cancellation, isReported: false, error: undefined });
+    const running = { call, start: now(), mark, cancellation, waits: 0, isReported: false, error: undefined };
+    this.#running.set(call.job, running);
     this.#startedCount++;
     if (call.isLight) this.#light++;
+    else this.#begun.add(call.job);
     if (call.isAlone) this.#isAlone = true;
+    const onWait = (change: number) => call.isLight || this.#onWait(running, change);
+    // The caller may be a timer or the end of another task, whose context the new one must not inherit.
+    void inEmptyContext(() => watchWaitsOf(() => this.#run(running), onWait));
+  }
+
+  async #run(running: RunningCall): Promise<void> {
+    const { call, cancellation } = running;
+    const { number } = call;
+    const { module, task, code, relocation } = this.#tasks[number]!;
     let outcome: Outcome = "failed";
     const isUnverified = !code && this.#unverified.size > 0 && this.#unverified.has(module);
     const known = isUnverified ? undefined : definedTasks.find(module, task);
@@ -313,21 +294,9 @@ export class Runner {
       const why = this.#importErrors.get(module);
       const defined =
         found && why !== undefined ? { run: withImportError(found.run, why), options: found.options } : found;
-      outcome = await (call.consumes
-        ? watchWaitsOf(() => runCall(this.#store, call, defined, cancellation), this.#argumentWatcher(job))
-        : runCall(this.#store, call, defined, cancellation));
+      outcome = await runCall(this.#store, call, defined, cancellation);
     }
-    this.#finish(call, outcome);
-  }
-
-  // Counts a task that waits for several arguments only once, or a running task would be reported as blocked too.
-  #argumentWatcher(job: number): (change: number) => void {
-    let waits = 0;
-    return change => {
-      if (waits === 0 && (this.#begun.has(job) || !this.#running.has(job))) return;
-      if (Math.max(waits, waits + change) > 1) this.#surplusWaits += change;
-      waits += change;
-    };
+    this.#finish(running, outcome);
   }
 
   #reject({ results, onFailure }: QueuedCall, failure: Failure): void {
@@ -340,16 +309,20 @@ export class Runner {
     if (running !== undefined) running.error = errorTextOf(failure);
   }
 
-  #finish(call: QueuedCall, outcome: Outcome): void {
+  #finish(running: RunningCall, outcome: Outcome): void {
+    const { call } = running;
     const { job } = call;
     // It may have failed with an uncaught error, or have been taken back and sent again.
-    if (this.#running.get(job)?.call !== call) return;
+    if (this.#running.get(job) !== running) return;
     if (outcome !== "cancelled" || !this.#state.isRemoved(call.ticket)) this.#report(job, outcome);
     this.#running.delete(job);
+    this.#begun.delete(job);
+    this.#waiting.delete(running);
+    this.#idle.delete(running);
     if (call.isLight) this.#light--;
     if (call.isAlone) this.#isAlone = false;
     // The next task may keep the timer from firing, and must not count as blocked meanwhile.
-    if (this.#blocked > 0) this.#countBlocked();
+    if (this.#blocked > 0) this.#reportBlocked();
     this.#next();
     if (this.#wasLone && this.#running.size === 0) this.#onIdle();
   }
@@ -360,7 +333,7 @@ export class Runner {
     running.isReported = true;
     this.#begun.delete(job);
     // Report that the worker is vacant before reporting the free slot, or the host would start an extra worker.
-    if (this.#blocked > 0 && !this.#wasVacant && this.#isVacant && this.#running.size > 1) this.#countBlocked();
+    if (this.#blocked > 0 && !this.#wasVacant && this.#isVacant && this.#running.size > 1) this.#reportBlocked();
     if (outcome === "retry") {
       this.flush();
       this.#send({ retry: job });
@@ -425,24 +398,39 @@ export class Runner {
     this.#since = time;
   }
 
-  // Recounts the tasks that wait for the store, after a change. The timer fires only while no task is computing.
+  #onWait(running: RunningCall, change: number): void {
+    // The waits that a finished task has left behind say nothing about the others.
+    if (this.#running.get(running.call.job) !== running) return;
+    running.waits += change;
+    if (running.waits > 0) this.#waiting.add(running);
+    else this.#waiting.delete(running);
+    // The end of any wait may let the task compute, and most waits are followed by the next at once. So the host is not
+    // sent a message, but checks the shared memory whenever it is about to start a task.
+    if (change < 0 && this.#idle.delete(running) && this.#state.resume())
+      inNextTurn(() => this.#onThreadFree(this.#state.endResume()));
+    else this.#watch();
+  }
+
   #watch(): void {
-    const mayBeBlocked = this.#running.size > 0 && threadWaits.count + this.#blocked > 0;
-    if (this.#timer !== undefined || (!mayBeBlocked && this.#returned === undefined)) return;
+    // Keep polling only while tasks are queued, because a pool may have many workers that are just waiting.
+    const mayStart = this.#returned !== undefined || (this.#blocked > 0 && this.#queue.length > 0);
+    if (this.#timer !== undefined || (!mayStart && this.#waiting.size === this.#idle.size)) return;
     this.#timer = startTimeout(() => {
       this.#timer = undefined;
-      this.#countBlocked();
-      // Keep polling only while tasks are queued, because a pool may have many workers that are just waiting.
-      if (this.#queue.length > 0) this.#next();
+      this.#onThreadFree(false);
     }, IDLE_TASK_POLL_MS);
   }
 
-  #countBlocked(): void {
-    const unstored = unstoredResults();
-    const waits = threadWaits.count - this.#surplusWaits - unstored + Math.min(unstored, MAX_UNSTORED);
-    const blocked = Math.min(this.#running.size - this.#light - this.#paused, waits);
+  #onThreadFree(mustReport: boolean): void {
+    for (const running of this.#waiting) this.#idle.add(running);
+    this.#reportBlocked(mustReport);
+    if (this.#queue.length > 0) this.#next();
+  }
+
+  #reportBlocked(evenIfUnchanged = false): void {
+    const blocked = Math.max(0, this.#idle.size - Math.max(0, unstoredResults() - MAX_UNSTORED));
     const isVacant = blocked > 0 && this.#isVacant;
-    if (blocked === this.#blocked && isVacant === this.#wasVacant) return;
+    if (blocked === this.#blocked && isVacant === this.#wasVacant && !evenIfUnchanged) return;
     this.#blocked = blocked;
     this.#wasVacant = isVacant;
     // The host must not subtract the count from tasks that have already finished.

@@ -1,11 +1,14 @@
 import { Code } from "../../native/code.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { pendingOf } from "../../store/access.ts";
+import { startInterval } from "../../runtime/time/clock.ts";
+import { gateOf, maintenanceOf, pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { type AnyIterator, ownTurn, whenReturned } from "../client/returned.ts";
 import { MAX_GROUP_LENGTH, type StreamCell } from "../client/stream.ts";
-import { failureOf, rejectResults } from "../protocol/failure.ts";
+import { isPending, isStored } from "../protocol/arguments.ts";
+import { Failure, failureOf, rejectResults } from "../protocol/failure.ts";
 import type { Outcome } from "../state-machine/events.ts";
+import { UNREAD_STREAM_POLL_MS } from "../timeouts.ts";
 import { fulfilWhenFits, type PendingResults, putWhenFits } from "./fulfil.ts";
 
 /** Fraction of the store that a generator may fill between two pauses. With more, a pipeline could run out of space. */
@@ -18,6 +21,9 @@ const MIN_CAPACITY = 2 ** 20;
  * Stores a generator's values as a linked list of cells, pausing at checkpoints for the reader. `results` holds
  * the `done` ref and the first cell. If cancelled, the reader gets the reason from `done`. An error before the first
  * value leaves both pending, if `retryOn` accepts it.
+ *
+ * Only the copies of the stream hold the list, and a reader frees each cell. So the pending cell at its end is gone
+ * exactly when nobody can read on, which cancels the generator.
  */
 export async function sendStream(
   store: Store,
@@ -41,8 +47,20 @@ export async function sendStream(
   let group = { count: MAX_GROUP_LENGTH, bytes: 0 };
   let isDone: boolean | undefined;
   const resume = () => values.next();
+  let checkpoint: ObjectRef | undefined;
+  let isUnread = false;
+  const shouldStop = () => {
+    isUnread ||= !cancellation.signal.aborted && !isPending(store, cell);
+    if (isUnread) cancellation.abort();
+    return cancellation.signal.aborted;
+  };
+  const poll = startInterval(() => {
+    // A process that has died may have been the last to hold the stream.
+    gateOf(store).tryNow(() => store.closed || maintenanceOf(store).reap());
+    shouldStop();
+  }, UNREAD_STREAM_POLL_MS).unref();
   try {
-    for (let checkpoint: ObjectRef | undefined; !cancellation.signal.aborted; ) {
+    while (!shouldStop()) {
       const turn = ownTurn();
       if (turn !== undefined) await turn;
       const stored = await whenReturned(resume, ({ done, value }) => {
@@ -67,10 +85,12 @@ export async function sendStream(
         next,
         gate: isCheckpoint ? checkpoint : undefined,
       } satisfies StreamCell);
-      if (cell !== first) cell[Symbol.dispose]();
+      next[Symbol.dispose]();
       cell = next;
       // Pause until the reader has moved past the previous group of values, so that at most two groups are unread.
-      if (last !== undefined && !(await waitForReader(store, last, cancellation.signal))) break;
+      if (last === undefined || (await waitForReader(store, last, cancellation.signal))) continue;
+      checkpoint = last;
+      break;
     }
     if (!isDone) await values.return?.();
   } catch (error) {
@@ -82,10 +102,17 @@ export async function sendStream(
       rejectResults(store, [cell], failureOf(error, { task, pid: process.pid }));
       throw error;
     }
+  } finally {
+    poll.cancel();
   }
-  if (cancellation.isAbandoned || (!isDone && cancellation.signal.aborted)) {
+  // A reader that has left its loop has asked for the end, however the generator then came to stop.
+  const hasLeft = () => checkpoint !== undefined && isStored(store, checkpoint) && store.peek(checkpoint) === false;
+  if (cancellation.isAbandoned || (!isDone && cancellation.signal.aborted && !hasLeft())) {
     if (count > 0) pendingOf(store).fail(cell, Code.LOST);
-    return "cancelled";
+    if (!isUnread) return "cancelled";
+    const message = `task "${task}" was cancelled: nobody can read its stream any more. Hold the stream, not only its done`;
+    rejectResults(store, [end], new Failure({ kind: "cancelled", message, task, pid: process.pid, isRequested: true }));
+    return "failed";
   }
   await fulfilWhenFits(store, cell, null);
   await fulfilWhenFits(store, end, count);

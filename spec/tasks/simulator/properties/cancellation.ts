@@ -141,8 +141,7 @@ export class Cancellation extends Property {
     const attempt = job.worker === 0 ? undefined : this.#attemptOf(job);
     const request = { reason, at: now, forceAt: Infinity, deadline: Infinity, isEnforced: false, toldAt: undefined };
     this.#requests.set(job, request);
-    if (job.worker === 0 ? !isAway(job.state) : attempt?.stage === "queued" || attempt?.stage === "held")
-      this.#due.add(job);
+    if (job.worker === 0 ? !isAway(job.state) : attempt?.stage === "queued") this.#due.add(job);
     if (isEnforced) {
       this.#enforce(request, now + TIMEOUT_GRACE_MS);
     } else if (job.worker !== 0) {

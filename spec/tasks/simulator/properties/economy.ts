@@ -1,7 +1,7 @@
 import type { Effect, Event } from "../../../../src/tasks/state-machine/events.ts";
 import { isUnconfirmed, type Job, type JobState } from "../../../../src/tasks/state-machine/job.ts";
 import type { Worker } from "../../../../src/tasks/state-machine/worker.ts";
-import { POOL_POLL_MS, SUBTASK_STALL_MS, WORKER_POLL_MS } from "../../../../src/tasks/timeouts.ts";
+import { IMBALANCE_POLL_MS, POOL_POLL_MS, SUBTASK_STALL_MS, WORKER_POLL_MS } from "../../../../src/tasks/timeouts.ts";
 import { check } from "../pool.ts";
 import type { Attempt } from "../worker.ts";
 import { EPSILON, Property, sum } from "./property.ts";
@@ -35,7 +35,8 @@ export class Economy extends Property {
     if (effect.type === "setTick") {
       const hasSpares = roster.members.size > roster.minWorkers;
       const slowMs = Math.max(WORKER_POLL_MS, Math.min(POOL_POLL_MS, hasSpares ? scenario.config.idleMs : Infinity));
-      const minMs = roster.all.some(isWorthPolling) ? WORKER_POLL_MS : slowMs;
+      const isImbalanced = roster.freeSlots !== 0 && roster.all.some(({ heavy, isBusy }) => heavy > 1 && isBusy);
+      const minMs = isImbalanced ? IMBALANCE_POLL_MS : roster.all.some(isWorthPolling) ? WORKER_POLL_MS : slowMs;
       check(!roster.isClosed && effect.ms >= minMs && now + effect.ms < nextTickAt + EPSILON, needless);
     }
     if (!("worker" in effect) || effect.type === "spawn" || effect.type === "settle") return;
@@ -61,7 +62,8 @@ export class Economy extends Property {
         effect.isForced === (event.type === "recall" || (event.type === "inspected" && this.#condemns(effect))),
         needless,
       );
-      if (event.type === "tick") check(member.heavy > 1 && now - member.since >= WORKER_POLL_MS - EPSILON, needless);
+      const patienceMs = roster.freeSlots < 0 ? 0 : roster.freeSlots > 0 ? IMBALANCE_POLL_MS : WORKER_POLL_MS;
+      if (event.type === "tick") check(member.heavy > 1 && now - member.since >= patienceMs - EPSILON, needless);
       if (event.type === "tick")
         for (const job of effect.jobs) {
           const attempt = this.world.workers.get(effect.worker)!.attemptOf(job);

@@ -4,12 +4,12 @@ import { check } from "../pool.ts";
 import { nameOf, Property } from "./property.ts";
 import { isDemanding, isRescue } from "./utilization.ts";
 
-/** The rank of a preferred job: ahead of new ones. Those that have come back may be on either side. */
+/** The rank of a preferred job: ahead of new ones, and behind those that have come back. */
 const PREFERRED = -0.5;
 
 /**
  * Jobs leave a queue by priority. Among one client's jobs with equal needs, subtasks go first, then jobs that have had
- * their turn and come back or that the planner prefers, and then the others in order of arrival. Held jobs stay out.
+ * their turn and come back or that the planner prefers, and then the others, oldest first. Held jobs stay out.
  */
 export class Order extends Property {
   /** Compared element by element. The lowest goes first. */
@@ -56,7 +56,9 @@ export class Order extends Property {
       job,
       isBack
         ? [group, -eventCount, this.#turns.get(job) ?? 0]
-        : [group, this.#preferred.has(job) ? PREFERRED : 0, ++this.#count],
+        : this.#preferred.has(job)
+          ? [group, PREFERRED, ++this.#count]
+          : [group, 0, job.number],
     );
   }
 
@@ -89,7 +91,6 @@ export class Order extends Property {
   #checkPlace(job: Job, other: Job): void {
     if (other.owner !== job.owner || other.priority !== job.priority) return;
     const [mine, theirs] = [this.#ranks.get(job)!, this.#ranks.get(other)!];
-    if (mine[0] === theirs[0] && mine[1] === PREFERRED && theirs[1] < PREFERRED) return;
     const difference = mine[0] - theirs[0] || mine[1] - theirs[1] || mine[2] - theirs[2];
     check(difference < 0, () => `wrong order: ${nameOf(job)} overtakes ${nameOf(other)}`);
   }

@@ -11,6 +11,7 @@ export const LIMITS = {
   solitaryJobs: 8,
   ahead: 64,
   consumers: 4,
+  unstored: 8,
   starts: 3,
   deaths: 10,
   limitWaitMs: 10_000,
@@ -25,7 +26,7 @@ export class Member {
   isDoomed = false;
   stoppedBy: "stop" | "kill" | undefined;
   blockedCount = 0;
-  /** Its blocked tasks wait for arguments or space, and not inside their functions. */
+  /** Its blocked tasks wait for space for their results, and not inside their functions. */
   isVacant = false;
   isThreadBlocked = false;
   isFull = false;
@@ -78,6 +79,7 @@ export class Member {
   /** The slots that it uses. Its tasks share one thread. */
   get load(): number {
     if (this.isThreadBlocked || !this.isBusy) return 0;
+    if (this.worker.phase === "retiring" && this.isVacant && this.blockedCount >= LIMITS.unstored) return 0;
     let load = 1;
     if (this.blockedCount === 0) for (const { cpus } of this.worker.jobs.values()) load = Math.max(load, cpus);
     return load;

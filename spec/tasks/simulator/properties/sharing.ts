@@ -24,14 +24,18 @@ export class Sharing extends Property {
   #isCrowded = false;
 
   override onEvent(event: Event): void {
-    const { roster, scenario } = this.world;
+    const { roster } = this.world;
     if (
       event.type === "exited" &&
       event.running.length > 1 &&
       roster.members.get(event.worker)?.stoppedBy === undefined
     )
       for (const job of event.running) this.#suspects.add(job);
-    if (event.type !== "dispatch") return;
+    if (event.type === "dispatch") this.#survey();
+  }
+
+  #survey(): void {
+    const { roster, scenario } = this.world;
     const occupied = sum(roster.members.values(), ({ hasIdleJobs }) => hasIdleJobs);
     this.#hasExtraWorkers = !roster.failsToStart && occupied < scenario.config.slots + LIMITS.isolationWorkers;
     const light = sum(this.world.jobsIn("ready"), ({ cpus }) => cpus === 0);
@@ -73,6 +77,8 @@ export class Sharing extends Property {
     const { roster, scenario } = this.world;
     const { runnable } = roster;
     if (scenario.config.isInline || runnable.length === 0 || roster.hasHiddenWideJob) return;
+    // An urgent dispatch has a second round, which may find workers to spare.
+    if (scenario.isUrgent && !this.#hasExtraWorkers) this.#survey();
     // Among unequal jobs, the one that could join may be behind one that cannot.
     for (const jobs of Map.groupBy(runnable, ({ cpus }) => cpus === 0).values()) {
       if (jobs[0]!.cpus > 0 && (roster.freeSlots <= 0 || jobs.some(isDemanding))) continue;

@@ -123,7 +123,7 @@ export class Utilization extends Property {
   }
 
   #isQueued(job: Job): boolean {
-    return this.#attemptOf(job)?.stage === "queued" || this.#attemptOf(job)?.stage === "held";
+    return this.#attemptOf(job)?.stage === "queued";
   }
 }
 

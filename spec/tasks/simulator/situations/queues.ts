@@ -41,13 +41,16 @@ describe("short tasks", () => {
   ])("are shared evenly among %s", (_, busy, minWorkers) => {
     const slow = times(busy, () => task([sleep(5)], {}, { at: 500 }));
     const programs = [...times(80, () => short({ at: 50 })), ...slow, ...times(12, () => short({ at: 501 }))];
-    const sent = effectsOf(run(programs, { slots: 2, minWorkers }), "run").filter(({ at }) => at === 501);
+    const sent = effectsOf(run(programs, { slots: 2, minWorkers, isGraph: true }), "run").filter(
+      ({ at }) => at === 501,
+    );
     expect(sent.map(({ jobs }) => jobs.length)).toEqual([6, 6]);
   });
 
   test.each([2, 3])("are shared evenly among %d workers", slots => {
     const world = run([...times(40 * slots, () => short({ at: 50 })), ...times(4 * slots, () => short({ at: 500 }))], {
       slots,
+      isGraph: true,
     });
     const sent = effectsOf(world, "run").filter(({ at }) => at === 500);
     expect(sent.map(({ jobs }) => jobs.length)).toEqual(times(slots, () => 4));
