@@ -1,13 +1,14 @@
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { ObjectLostError } from "../../src/base/errors.ts";
 import { DEFAULT_TIMEOUTS, type Timeouts } from "../../src/base/timeouts.ts";
 import { connect, type NodeConnection } from "../../src/cluster/index.ts";
 import { DIRECTORY_RETRY_MS } from "../../src/cluster/timeouts.ts";
 import { ObjectRef } from "../../src/object/ref.ts";
-import type { HostReport } from "../../src/tasks/host/report.ts";
+import type { HostReport } from "../../src/server/tasks/host-report.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { DirectoryServer } from "../support/directory.ts";
-import { putFiller } from "../support/filler.ts";
+import { evictByFilling } from "../support/filler.ts";
 import { type Host, hasNamespaces, TestNetwork } from "../support/network.ts";
 import { timeoutsEnv } from "../support/timeouts.ts";
 import { until } from "../support/until.ts";
@@ -103,7 +104,7 @@ export class TestNode implements AsyncDisposable {
   /** Starts the server, or starts it again. */
   async start(): Promise<void> {
     const tokens = join(this.folder.path, "tokens");
-    writeFileSync(tokens, `write ${SECRET}\n`);
+    writeFileSync(tokens, `write the-token-of-this-test\nnode ${SECRET}\n`);
     chmodSync(tokens, 0o600);
     const isDirect = this.host !== undefined && this.proxy === undefined;
     const address = isDirect ? [`${this.host.address}:0`, "--insecure"] : ["127.0.0.1:0"];
@@ -235,24 +236,41 @@ export async function workerOf(node: TestNode): Promise<number> {
 /** Makes a store evict its unreferenced objects, by putting twice its capacity. */
 export function evictUnreferenced({ store }: TestNode): void {
   Bun.gc(true);
-  const filler = new Uint8Array(2 ** 20);
-  for (let left = 2 * store.stats().capacity; left > 0; left -= filler.length) putFiller(store, filler);
+  evictByFilling(store);
 }
 
 /** The pins of an object in its home store: its exports, and the one for all other nodes. */
 export function pinsOf({ store }: TestNode, text: string): number {
   // A ref from `store.parse` would keep the object alive.
-  const pins = store.holders(ObjectRef.parse(text)).filter(({ kind }) => kind === "pin");
-  return pins.reduce((sum, { count }) => sum + count, 0);
+  try {
+    const pins = store.holders(ObjectRef.parse(text)).filter(({ kind }) => kind === "pin");
+    return pins.reduce((sum, { count }) => sum + count, 0);
+  } catch (error) {
+    // An unnamed object goes with its last pin.
+    if (error instanceof ObjectLostError) return 0;
+    throw error;
+  }
 }
 
 /** An export that expires soon, but only after a few rounds in which other nodes report their references. */
 export const BRIEF_EXPORT = { ttl: 500 };
 
-/** Waits until the `BRIEF_EXPORT` of each object has expired, and only the pin for other nodes is left. */
+const originals = new Map<string, ObjectRef>();
+
+/** Holds `ref` until `untilOnlyOthersPin`: on a busy machine, the export may expire before another node has reported. */
+export function exportBriefly(ref: ObjectRef): string {
+  const text = ref.export(BRIEF_EXPORT);
+  originals.set(text, ref);
+  return text;
+}
+
+/** Waits until the brief export of each object has expired, and only the pin for other nodes is left. */
 export async function untilOnlyOthersPin(home: TestNode, ...texts: string[]): Promise<void> {
   await Bun.sleep(BRIEF_EXPORT.ttl + 50);
+  // Expired pins are released lazily, and must not pass for the pin of other nodes.
+  home.store.internals.maintenance.reap();
   await until(() => texts.every(text => pinsOf(home, text) === 1));
+  for (const text of texts) originals.get(text)?.[Symbol.dispose]();
 }
 
 /** The error with which work fails, and the milliseconds until then. */

@@ -1,3 +1,4 @@
+import { OWN_RELEASE } from "../../src/tasks/protocol/release.ts";
 import type { DirectoryServer } from "../support/directory.ts";
 
 /**
@@ -9,7 +10,7 @@ export async function countRenewals<T>(
   { cluster, ids, renewalMs }: { cluster: string; ids: readonly string[]; renewalMs: number },
   work: () => Promise<T>,
 ): Promise<{ result: T; rounds: number }> {
-  const ttlOf = async (id: string) => (await server.command("PTTL", `plasmid:${cluster}:lease:${id}`)) as number;
+  const ttlOf = async (id: string) => (await server.command("PTTL", `${prefixOf(cluster)}lease:${id}`)) as number;
   let ttls = await Promise.all(ids.map(ttlOf));
   if (ttls.some(ttl => ttl < 0)) throw new Error(`not all of these nodes have a heartbeat: ${ids}`);
   const start = performance.now();
@@ -27,4 +28,9 @@ export async function countRenewals<T>(
     rounds++;
   }
   return { result: await working, rounds };
+}
+
+/** The start of a cluster's keys in the directory. */
+export function prefixOf(cluster: string): string {
+  return `plasmid:${cluster}:${OWN_RELEASE.sharing}:`;
 }

@@ -94,7 +94,29 @@ describe("placement", () => {
     const { places } = run(TWO, times(200, { bytes: 0, steps: [{ type: "compute", ms: 0.2 }] }), [], {
       latencyMs: 0.1,
     });
-    expect(places).not.toContain("B");
+    // The scheduler takes a worker for slow if a report is late, until the next one.
+    expect(countOf(places, "B")).toBeLessThanOrEqual(2);
+  });
+
+  describe("four nodes of four workers reach 0.9 of the ideal rate", () => {
+    const NODES = times<NodeSetup>(4, node({ slots: 4 }));
+    const STEPS = 6;
+    const MS = 30;
+    const row = (needsOf: (i: number) => number[]) =>
+      Array.from({ length: 16 }, (_, i) => ({ ms: MS, bytes: 0, needs: needsOf(i) }));
+
+    test.each<[string, (i: number) => number[]]>([
+      ["independent tasks", () => []],
+      ["pipelines", i => [i]],
+      ["a stencil", i => [i - 1, i, i + 1].filter(other => other >= 0 && other < 16)],
+      ["a butterfly", i => [i, i ^ 8]],
+    ])("with %s", (_, inputsOf) => {
+      const sketches = Array.from({ length: STEPS }, (_, step) =>
+        row(i => (step === 0 ? [] : inputsOf(i).map(input => 16 * (step - 1) + input))),
+      );
+      const { ends } = run(NODES, sketches.flat(), [], { latencyMs: 0.1 });
+      expect((STEPS * MS) / Math.max(...ends)).toBeGreaterThan(0.9);
+    });
   });
 
   test.each([0, 1])(
@@ -269,15 +291,8 @@ describe("order", () => {
   });
 
   test("a node takes the tasks that only it can run before those that any node could run", () => {
-    // The node is helping out already, so it would take the next task of the surplus without a pause.
     const sketches = [{ near: 0, ms: 1000 }, ...times(2, { ms: 300 }), { near: 1, at: 200 }];
     expect(run(TWO, sketches).order).toEqual([1, 2, 4, 3]);
-  });
-
-  test("a node gives its own clients the first chance at a slot that has just become free", () => {
-    const own = [0, 1, 2, 3].map(i => ({ owner: 1, at: 100 + 56 * i }));
-    const sketches = [{ near: 1 }, { near: 0, ms: 1000 }, own[0]!, { ms: 300, at: 110 }, ...own.slice(1)];
-    expect(run(TWO, sketches).order.at(-1)).toBe(4);
   });
 
   test("prefetched tasks keep their order when they are returned to their owner", () => {
@@ -351,8 +366,8 @@ describe("cost", () => {
     expect(run(TWO, [{ near: 1, prints: 2100 }]).results).toEqual([1]);
   });
 
-  test("a task that soon runs where it was submitted causes no messages", () => {
-    expect(run(TWO, [{ ms: 3 }, SLOW]).counts).toMatchObject({ send: 0, post: 0 });
+  test("a task that has a free slot where it was submitted causes no messages", () => {
+    expect(run([node({ slots: 2 }), node()], [{ ms: 3 }, SLOW]).counts).toMatchObject({ send: 0, post: 0 });
   });
 
   test("a long task on another node costs only heartbeats", () => {
@@ -372,7 +387,7 @@ describe("cost", () => {
   });
 
   test("queued tasks that any node could run cause no messages while all nodes are busy", () => {
-    const { counts } = run(TWO, [{ ms: 4200 }, { owner: 1, ms: 4300 }, {}]);
+    const { counts } = run(TWO, [{ ms: 4200 }, { owner: 1, ms: 4300 }, {}], [], { latencyMs: 0.1 });
     expect(counts.send).toBeLessThanOrEqual(2);
   });
 
@@ -850,7 +865,7 @@ describe("an actor", () => {
 
   test.each([
     ["has no restarts", GPUS, 0],
-    ["has nowhere to go", [node(), node(GPU), node({ ...GPU, isOld: true })], 1],
+    ["has nowhere to go", [node(), node(GPU), node()], 1],
   ])("stays on a draining node if it %s", (_, nodes, restarts) => {
     const actor = { place: ON_B, restarts, calls: calls(4, { ms: 1000 }) };
     const { outcomes } = runActors(nodes, [actor], [{ near: 1, ms: 3000 }], [incident(300, "drain", 1, 2000)]);
@@ -890,13 +905,6 @@ describe("an actor", () => {
       10,
       expect.stringContaining("no live node"),
     ]);
-  });
-
-  test("is not granted to a node of release 0.4, which still gets tasks with the same needs", () => {
-    const actors = times<ActorSketch>(2, { place: { cpus: 1, ...GPU }, until: 2000 });
-    const sketch = { at: 200, options: { cpus: 1, ...GPU } };
-    const { places, runs } = runActors([node(GPU), node({ ...GPU, isOld: true })], actors, [sketch]);
-    expect([...places, runs[0]!.node]).toEqual(["A", "", "B"]);
   });
 
   describe("does not block", () => {
@@ -1074,8 +1082,8 @@ test(`${ACTOR_SCHEDULES} schedules with actors from seed ${FIRST_SEED} on pass a
 });
 
 test("a paused node may start a generator whose retry has already run elsewhere", () => {
-  const { runs } = simulate(5002, { hasActors: true }).tasks.get("task3")!;
-  expect(runs.map(({ node }) => node.id)).toEqual(["A", "B"]);
+  const generator: Sketch = { near: 1, stalls: "arriving", isStream: true, options: IDEMPOTENT };
+  expect(run(TWO, [generator], [incident(150, "longPause", 1, 15_000)]).places).toEqual(["AB"]);
 });
 
 const EXPECTED_OF_ACTORS = [

@@ -1,6 +1,6 @@
 /** Cluster client: read objects stored on other machines as if they were local. */
 
-import { checkOptions, showValue } from "../base/arguments.ts";
+import { checkOptions, checkString, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError, NodeUnavailableError } from "../base/errors.ts";
 import { checkShared } from "../native/backend.ts";
 import { isGone } from "../native/failure.ts";
@@ -8,7 +8,7 @@ import type { ObjectRef } from "../object/ref.ts";
 import { attachmentOf, nodeAccessOf, refsOf } from "../store/access.ts";
 import { ClusterNames } from "../store/cluster-client/cluster-names.ts";
 import { LocalServer, type NodeInfo } from "../store/cluster-client/local-server.ts";
-import { type OpenOptions, STORE_OPTION_NAMES } from "../store/options.ts";
+import { type OpenOptions, STORE_OPTION_NAMES, storeOptionsOf } from "../store/options.ts";
 import { Store } from "../store/store.ts";
 import type { Target } from "../store/target.ts";
 import type { GetOptions } from "../store/wait/wait-options.ts";
@@ -139,7 +139,8 @@ export async function connect(store: string, options: ConnectOptions = {}): Prom
   options ??= {};
   checkOptions(options, "{ socket: path }", CONNECT_OPTION_NAMES);
   const { socket } = options;
-  const opening = STORE_OPTION_NAMES.pick(options);
+  if (socket !== undefined) checkString(socket, "socket");
+  const opening = storeOptionsOf(options);
   const server = new LocalServer(store, { ...(socket !== undefined && { socket }), ...opening });
   const { store: served } = await server.request<{ store: string }>("GET", "/v1/cluster");
   if (served !== store) throw new NodeUnavailableError(`the local node serves the store "${served}"`, { store });

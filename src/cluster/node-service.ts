@@ -5,11 +5,11 @@ import { timeouts } from "../base/timeouts.ts";
 import { now, startInterval, type Timeout } from "../runtime/time/clock.ts";
 import { attachmentOf, gateOf, nodeAccessOf } from "../store/access.ts";
 import { openMessages, type Store } from "../store/store.ts";
+import { OWN_RELEASE } from "../tasks/protocol/release.ts";
 import { type CloseOptions, Directory } from "./directory/directory.ts";
 import { MembershipLog } from "./directory/membership-log.ts";
 import type { ClusterNode } from "./directory/node.ts";
 import { LinkServer } from "./link/link-server.ts";
-import { PROTOCOL_VERSION } from "./link/protocol.ts";
 import { Fetcher } from "./objects/fetching/fetcher.ts";
 import { MovedObjects } from "./objects/moves/moved-objects.ts";
 import { adoptParts, Orphans } from "./objects/moves/orphans.ts";
@@ -120,7 +120,7 @@ export class NodeService {
     this.#updates = new ReferenceUpdates(followers, restartGraceMs + timeouts.peerPinMs);
 
     this.fetcher = new Fetcher({ store, peers, held, moved, copies, traffic, log }, store.stats().capacity);
-    this.reader = new ObjectReader(store, exported, settings.convertInThread);
+    this.reader = new ObjectReader(store, exported);
     this.#ready = new ReadyNotices(store, peers);
     this.objects = new ObjectService({ store, exported, moved, ready: this.#ready, reader: this.reader, traffic });
     this.sender = new PayloadSender(store, this.reader, traffic);
@@ -142,7 +142,7 @@ export class NodeService {
   /**
    * Joins the cluster. This process must be the store's server.
    *
-   * @throws DirectoryUnavailableError, and the errors of `Store.open`
+   * @throws DirectoryUnavailableError, VersionError, and the errors of `Store.open`
    */
   static async start(
     name: string,
@@ -206,7 +206,7 @@ export class NodeService {
       epoch: randomBytes(12).toString("hex"),
       name,
       address,
-      version: PROTOCOL_VERSION,
+      release: OWN_RELEASE.release,
       capacity,
       used,
       state: "active",
@@ -266,7 +266,8 @@ export class NodeService {
       if (lock.error !== undefined) return this.locked.announce();
       const update = (store: Store) => {
         this.#directory.update({ used: store.stats().used });
-        return this.#updates.run(store, () => (this.#directory.isAvailable ? this.peers.ids() : undefined));
+        const isListComplete = () => this.#directory.isAvailable && !this.#directory.foundEmpty;
+        return this.#updates.run(store, () => (isListComplete() ? this.peers.ids() : undefined));
       };
       await lock.retry(update, { timeoutMs: 0 });
     } catch (error) {

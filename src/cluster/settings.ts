@@ -1,5 +1,3 @@
-import type { Converted } from "../copy/convert.ts";
-import type { ObjectRef } from "../object/ref.ts";
 import type { DirectoryTls } from "./directory/dialer.ts";
 import type { EventLog } from "./directory/membership-log.ts";
 
@@ -19,8 +17,6 @@ export interface ClusterSettings {
   readonly nodeTimeoutMs?: number | undefined;
   /** Receives changes of membership and of the contact with the directory. */
   readonly logEvent: EventLog;
-  /** Converts a large object for an older node without blocking the event loop. Default: none, which blocks it. */
-  readonly convertInThread?: (ref: ObjectRef, format: number) => Promise<Converted>;
   /** How long others wait for this node after its server has stopped. Default: 0. */
   readonly restartGraceMs?: number;
   /** Identifies the machine and location of the store, which a new store with another id may take over. */

@@ -48,9 +48,6 @@ export const KEY_SPARE_MS = 30_000;
 /** How often the TTLs of all keys are extended. Well below KEY_SPARE_MS. */
 export const KEY_UPKEEP_MS = 20_000;
 
-/** The TTL that nodes of release 0.2 give to their keys, and impose on those of other nodes. */
-export const LEGACY_NODE_LIFE_MS = 3000;
-
 /** After this long without a reply from the directory, other nodes may have lost their connections to it. */
 export const DIRECTORY_OUTAGE_MS = timeouts.renewalMs + DIRECTORY_REPLY_TIMEOUT_MS;
 
@@ -141,11 +138,8 @@ export const UPLOAD_STALL_TIMEOUT_MS = 10_000;
 /** A download is aborted when no data arrives for this long. */
 export const DOWNLOAD_STALL_TIMEOUT_MS = 5000;
 
-/** How long a reply to a peer may wait for objects to be read from disk or converted. */
+/** How long a reply to a peer may wait for objects to be read from disk. */
 export const DESCRIBE_TIMEOUT_MS = 1000;
-
-/** How long a message that was converted for an older node is cached after its last use. */
-export const CONVERSION_TTL_MS = 10_000;
 
 /** How long the verification of a spill file stays valid. */
 export const SPILL_VERIFICATION_TTL_MS = 10_000;
@@ -217,13 +211,13 @@ export const ACL_RETRY_MS = 2000;
 /** An offer without a bid is posted again after this long, because Redis or its reader may have lost it. */
 export const OFFER_TTL_MS = 2000;
 
-/** A job may move to another node once it has waited this long, and a worker there has been idle this long. */
-export const OFFER_DELAY_MS = 10;
+/** How often waiting jobs and open offers are checked while no event concerns them. */
+export const OFFER_POLL_MS = 10;
 
 /** A node that is busy with its own clients' tasks still bids on an offer that has been open for this long. */
 export const BUSY_NODE_TURN_MS = 50;
 
-/** A prefetched task goes back to its owner if it has not started after this long. */
+/** A prefetched task goes back to its owner at the latest if it has not started after this long. */
 export const PREFETCH_HOLD_MS = 200;
 
 /** Interval between two pings of a node that has tasks of this one, or whose tasks are here. */

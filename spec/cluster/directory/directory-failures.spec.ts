@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { watch } from "node:fs";
+import { readdirSync } from "node:fs";
 import { DirectoryUnavailableError } from "../../../src/base/errors.ts";
 import { DEFAULT_TIMEOUTS } from "../../../src/base/timeouts.ts";
 import { withoutDirectory } from "../../support/directory.ts";
@@ -9,11 +9,13 @@ import {
   BUSY_MS,
   deathMs,
   evictUnreferenced,
+  exportBriefly,
   FAST_DEATH,
   failureOf,
   SMALL_STORE,
   TestCluster,
   type TestNode,
+  untilOnlyOthersPin,
 } from "../cluster.ts";
 
 const timeouts = scaled(FAST_DEATH, DEFAULT_TIMEOUTS);
@@ -68,19 +70,15 @@ describe.skipIf(withoutDirectory)("the nodes of a cluster", () => {
 
   test("keep working while the directory is down, and are registered within a second of its restart", async () => {
     await a.store.putAsync("found", { name: "kept", pin: true, anywhere: true });
-    const held = b.store.parse(a.store.put("held").export({ ttl: 1000 }));
+    const text = exportBriefly(a.store.put("held"));
+    const held = b.store.parse(text);
     await cluster.directory.kill();
+    await untilOnlyOthersPin(a, text);
     await expectWork();
-    const late = failureOf(cluster.add(SMALL_STORE));
-    // The time counts from the server's first file, because a busy machine takes seconds to load its modules.
-    let loadedAt = Number.POSITIVE_INFINITY;
-    const watcher = watch(cluster.nodes.at(-1)!.folder.path, (_, name) => {
-      if (name !== "tokens") loadedAt = Math.min(loadedAt, performance.now());
-    });
-    const { error } = await late;
-    watcher.close();
-    expect(String(error)).toContain("directory");
-    expect(performance.now() - loadedAt).toBeWithin(0, 3000 + BUSY_MS);
+    const { error } = await failureOf(cluster.add(SMALL_STORE));
+    expect(String(error)).toMatch(/The directory .* cannot be reached/);
+    // A new server finds that out before it opens its store.
+    expect(readdirSync(cluster.nodes.at(-1)!.folder.path)).toEqual(["tokens"]);
 
     await cluster.directory.start();
     const start = performance.now();

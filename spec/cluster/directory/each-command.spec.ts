@@ -22,8 +22,8 @@ const faults: Record<string, (server: DirectoryServer) => Promise<unknown>> = {
   emptied: server => server.command("FLUSHALL"),
 };
 
-// batches.spec.ts interrupts the scripts that work through the fields of a node.
-const { BATCH: _batch, LIST: _list, READ: _read, PURGE: _purge, ...scripts } = allScripts;
+// batches.spec.ts interrupts the scripts that work through the fields of a node. RIVAL only reads.
+const { BATCH: _batch, LIST: _list, READ: _read, PURGE: _purge, RIVAL: _rival, ...scripts } = allScripts;
 
 /** The way of one node to the directory. The first request or reply of one script causes a fault, and waits for its end. */
 class FaultProxy implements Disposable {

@@ -1,14 +1,14 @@
 import { describe, expect, test } from "bun:test";
 import { DirectoryUnavailableError } from "../../../src/base/errors.ts";
 import type { Directory } from "../../../src/cluster/directory/directory.ts";
-import { writeNode } from "../../../src/cluster/directory/node.ts";
-import { KEY_SPARE_MS, LEGACY_NODE_LIFE_MS } from "../../../src/cluster/timeouts.ts";
+import { DIRECTORY_RETRY_MS, KEY_SPARE_MS } from "../../../src/cluster/timeouts.ts";
 import { useClock } from "../../../src/runtime/time/clock.ts";
 import { DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { hoursAhead, ShiftedClock } from "../../support/shifted-clock.ts";
 import { SimulatedClock } from "../../support/simulated-clock.ts";
 import { until } from "../../support/until.ts";
-import { join, RENEWAL_MS, renewalsUntil, someNode, TIMEOUT_MS } from "./join.ts";
+import { prefixOf } from "../renewals.ts";
+import { join, joinFromProcess, RENEWAL_MS, renewalsUntil, someNode, TIMEOUT_MS } from "./join.ts";
 
 /** All calls that need the directory. */
 const calls: Record<string, (directory: Directory) => Promise<unknown>> = {
@@ -49,7 +49,12 @@ describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => 
       await Bun.sleep(TIMEOUT_MS + 2 * RENEWAL_MS); // All heartbeats expire.
       expect(a.nodes()).toHaveLength(2);
       await end(server);
-      expect(await until(() => a.isAvailable && b.isAvailable)).toBeLessThan(1000);
+      // Counts rounds instead of time, because they stand still while this process or Redis does.
+      for (let rounds = 0; !(a.isAvailable && b.isAvailable); rounds++) {
+        expect(rounds * DIRECTORY_RETRY_MS).toBeLessThan(1000);
+        await Bun.sleep(DIRECTORY_RETRY_MS);
+        await server.command("PING");
+      }
       expect(await a.lookUp("name")).toBe("ref");
       // The failed call may have reached the directory, but it has no effect.
       expect(await a.lookUp("new")).toBeUndefined();
@@ -66,7 +71,7 @@ describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => 
     await using early = await join(server.url);
     await early.publish("name", "ref");
     // The entry of the second node lives half a renewal longer.
-    const heartbeat = `plasmid:tests:lease:${early.nodes()[0]!.id}`;
+    const heartbeat = `${prefixOf("tests")}lease:${early.nodes()[0]!.id}`;
     const lifeOf = async () => ((await server.command("PTTL", heartbeat)) as number) - KEY_SPARE_MS;
     await until(async () => (await lifeOf()) < TIMEOUT_MS - 500);
     const leftMs = await lifeOf();
@@ -96,7 +101,7 @@ describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => 
       await Bun.sleep(50);
       await restart();
       if (name === "waitFor") await b.publish("nothing", "found");
-      expect(await reply).toEqual({ publish: undefined, lookUp: "ref", waitFor: "found", holders: [] }[name]!);
+      expect(await reply).toEqual({ publish: true, lookUp: "ref", waitFor: "found", holders: [] }[name]!);
       expect(await b.lookUp("new")).toBe(name === "publish" ? "ref" : undefined);
     });
   }
@@ -182,21 +187,16 @@ describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => 
       await using a = await join(server.url, { onLeft: node => left.push(node.id) });
       await using b = await join(server.url);
       await b.publish("name", "ref");
-      // This is what a legacy node leaves when it dies just before the change, in a directory that was empty a moment ago.
-      const dead = someNode();
-      const key = `plasmid:tests:node:${dead.id}`;
-      await server.command("HSET", key, "record", writeNode(dead), "name:taken", "1 of the dead");
-      await server.command("SADD", "plasmid:tests:nodes", dead.id);
-      await server.command("PEXPIRE", "plasmid:tests:nodes", String(LEGACY_NODE_LIFE_MS));
+      using dead = await joinFromProcess(server, 'await directory.publish("taken", "of the dead");');
       await until(() => a.nodes().length === 3);
-      await server.command("PEXPIRE", key, String(LEGACY_NODE_LIFE_MS));
-      await server.command("SET", "plasmid:tests:settling", "1", "PX", "1000");
+      dead.child.kill("SIGKILL");
+      await dead.child.exited;
 
       clock.shift(hours);
       const [seconds] = (await server.command("TIME")) as [string];
       expect(hoursAhead(Number(seconds) * 1000)).toBe(hours);
       await until(() => left.length > 0);
-      expect(left).toEqual([dead.id]);
+      expect(left).toEqual([dead.node.id]);
       await a.publish("taken", "of the living");
       expect(await a.lookUp("name")).toBe("ref");
     });

@@ -20,7 +20,6 @@ export function someNode(changes: Partial<ClusterNode> = {}): ClusterNode {
     epoch: randomBytes(8).toString("hex"),
     name: "a node",
     address: `http://node-${id}.invalid:7420`,
-    version: 1,
     capacity: 1 << 30,
     used: 0,
     state: "active",

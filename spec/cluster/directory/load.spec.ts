@@ -4,6 +4,7 @@ import type { Directory } from "../../../src/cluster/directory/directory.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { scaled } from "../../support/long.ts";
 import { until } from "../../support/until.ts";
+import { prefixOf } from "../renewals.ts";
 import { join, PATIENT_MS } from "./join.ts";
 
 const MEMBERS = scaled(60, 200);
@@ -79,7 +80,7 @@ describe.skipIf(withoutDirectory)(`the load of ${MEMBERS} members`, () => {
     await guest.close();
     const skip = `local head = cjson.decode(redis.call('HGET', KEYS[1], 'head')) head.changes = head.changes + 2000
       redis.call('HSET', KEYS[1], 'head', cjson.encode(head))`;
-    await client.send("EVAL", [skip, "1", "plasmid:tests:cluster"]);
+    await client.send("EVAL", [skip, "1", `${prefixOf("tests")}cluster`]);
     await untilListed(MEMBERS);
   });
 });

@@ -3,7 +3,7 @@ import { InvalidArgumentError, NodeUnavailableError } from "../../../src/base/er
 import { Directory } from "../../../src/cluster/directory/directory.ts";
 import { startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
-import { join, joinFromProcess, renewalsUntil, someNode } from "./join.ts";
+import { join, joinFromProcess, PATIENT_MS, renewalsUntil, someNode } from "./join.ts";
 
 describe.skipIf(withoutDirectory).concurrent("nodes", () => {
   test("nodes see each other join, change and leave", async () => {
@@ -97,17 +97,20 @@ describe.skipIf(withoutDirectory).concurrent("nodes", () => {
 
   test("an invalid record in the directory is ignored", async () => {
     await using server = await startDirectory();
-    await server.command("SADD", "plasmid:tests:nodes", "x", "y");
-    await server.command("HSET", "plasmid:tests:node:x", "record", "{");
-    await server.command(
-      "HSET",
-      "plasmid:tests:node:y",
-      "record",
-      JSON.stringify({ ...someNode(), address: "file:///" }),
-    );
+    await using x = await join(server.url, { timeoutMs: PATIENT_MS });
+    await using y = await join(server.url, { timeoutMs: PATIENT_MS });
+    const records = ["{", JSON.stringify({ ...y.nodes()[0], address: "file:///" })];
+    for (const [i, other] of [x, y].entries()) {
+      const [key, field] = [`${other.prefix}cluster`, `member:${other.nodes()[0]!.id}`];
+      const entry = JSON.parse((await server.command("HGET", key, field)) as string);
+      // Under another id, so that the node does not repair it.
+      const id = String(i).repeat(16);
+      const record = records[i]!.replace(entry.id, id);
+      await server.command("HSET", key, `member:${id}`, JSON.stringify({ ...entry, id, record, deadline: 1e9 }));
+      await server.command("HSET", key, "members", `${await server.command("HGET", key, "members")} ${id}`);
+    }
     await using a = await join(server.url);
-    expect(a.nodes()).toHaveLength(1);
-    await server.command("DEL", "plasmid:tests:node:x", "plasmid:tests:node:y");
+    expect(a.nodes()).toHaveLength(3);
   });
 
   test("an address may contain the default port or an IPv6 address", async () => {

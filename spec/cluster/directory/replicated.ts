@@ -2,6 +2,7 @@ import type { Directory, DirectoryOptions } from "../../../src/cluster/directory
 import type { Head } from "../../../src/cluster/directory/report.ts";
 import type { DirectoryServer } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
+import { prefixOf } from "../renewals.ts";
 import { join, someNode } from "./join.ts";
 
 const COPY_KEYS = `
@@ -40,15 +41,15 @@ export class Replicated {
     readonly cluster: string,
   ) {
     this.#server = server;
-    this.#prefix = `plasmid:${cluster}:`;
+    this.#prefix = prefixOf(cluster);
   }
 
-  /** Starts a server of the node whose id repeats `digit`. `connect` may be that of another release. */
-  async join(digit: string, options: Partial<DirectoryOptions> = {}, connect = join): Promise<Directory> {
+  /** Starts a server of the node whose id repeats `digit`. */
+  async join(digit: string, options: Partial<DirectoryOptions> = {}): Promise<Directory> {
     await this.admit(digit);
     const url = this.#server.url.replace("//", `//${this.cluster}-${digit}:secret@localhost`);
     const node = someNode({ id: digit.repeat(16) });
-    return await connect(url, { cluster: this.cluster, node, timeoutMs: NODE_TIMEOUT_MS, ...options });
+    return await join(url, { cluster: this.cluster, node, timeoutMs: NODE_TIMEOUT_MS, ...options });
   }
 
   async admit(digit: string): Promise<void> {

@@ -3,6 +3,7 @@ import { DirectoryUnavailableError } from "../../../src/base/errors.ts";
 import type { Directory } from "../../../src/cluster/directory/directory.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
+import { prefixOf } from "../renewals.ts";
 import { join, RENEWAL_MS, TIMEOUT_MS } from "./join.ts";
 
 /** Calls until a call fails, and returns the error message. The first call may outlast a short failure. */
@@ -76,9 +77,9 @@ describe.skipIf(withoutDirectory).concurrent("error replies of the directory ser
   test("WRONGTYPE: the error says that another program uses the keys", async () => {
     await using server = await startDirectory();
     await using a = await joinWithName(server);
-    await server.command("SET", "plasmid:tests:nodes", "x");
+    await server.command("SET", `${prefixOf("tests")}nodes`, "x");
     expect(await refusal(() => a.lookUp("name"))).toContain("has unrelated keys under this cluster's prefix");
-    await server.command("DEL", "plasmid:tests:nodes");
+    await server.command("DEL", `${prefixOf("tests")}nodes`);
     await until(() => a.isAvailable);
     expect(await a.lookUp("name")).toBe("ref");
   });

@@ -102,7 +102,10 @@ export class RollbackModel implements AsyncDisposable {
   async #publish(node: Node, name: string, replace: boolean, ref = `ref ${this.#log.length}`): Promise<void> {
     await this.#bringBack(node);
     this.#log.push(`${node.digit} ${replace ? "replaces" : "publishes"} ${name}: ${ref}`);
-    const publishing = patiently(() => node.directory.publish(name, ref, { replace })).catch(error => error);
+    const publishing = patiently(() => node.directory.publish(name, ref, { replace })).then(
+      () => undefined,
+      error => error,
+    );
     if (await Promise.race([publishing.then(() => false), Bun.sleep(BLOCKED_MS).then(() => true)]))
       await this.#bringAllBack();
     const error = await publishing;

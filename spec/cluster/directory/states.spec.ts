@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { DirectoryUnavailableError, NameTakenError } from "../../../src/base/errors.ts";
 import { startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
+import { prefixOf } from "../renewals.ts";
 import { join, joinAndWatch, joinFromProcess, PATIENT_MS, someNode } from "./join.ts";
 
 const NEXT_EPOCH = "the-next-server";
@@ -98,7 +99,7 @@ describe.skipIf(withoutDirectory).concurrent("the states of a node", () => {
     await server.command("FLUSHALL");
     const outcomes = Promise.all([a.lookUp("name"), a.publish("name", "of a").catch(error => error.code)]);
     await until(async () =>
-      ((await server.command("HGET", "plasmid:tests:cluster", "head")) as string)?.includes('"new":false'),
+      ((await server.command("HGET", `${prefixOf("tests")}cluster`, "head")) as string)?.includes('"new":false'),
     );
     await using _after = await join(server.url, { node: { ...node, epoch: NEXT_EPOCH }, names: before.publishedNames });
     expect(await outcomes).toEqual(["of b", "ERR_PLASMID_NAME_TAKEN"]);

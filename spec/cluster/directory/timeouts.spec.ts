@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { KEY_SPARE_MS, SUSPECT_MS } from "../../../src/cluster/timeouts.ts";
 import { startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
+import { prefixOf } from "../renewals.ts";
 import {
   join,
   joinAndWatch,
@@ -21,7 +22,7 @@ describe.skipIf(withoutDirectory).concurrent("the node timeout", () => {
     await using server = await startDirectory();
     await using a = await joinAndWatch(server.url);
     using paused = await joinFromProcess(server, `await directory.publish("name", "ref");`);
-    const heartbeat = `plasmid:tests:lease:${paused.node.id}`;
+    const heartbeat = `${prefixOf("tests")}lease:${paused.node.id}`;
     const silenceMs = async () => KEY_SPARE_MS + TIMEOUT_MS - ((await server.command("PTTL", heartbeat)) as number);
     // By now the other node has been connected for long enough to expel it.
     await until(() => performance.now() - a.steadySince > TIMEOUT_MS);
@@ -126,7 +127,7 @@ describe.skipIf(withoutDirectory).concurrent("the node timeout", () => {
     await until(async () => (await a.holders("1")).length === 1);
     dead.child.kill("SIGKILL");
     await until(() => a.events.includes("died a node"));
-    const fields = (await server.command("HKEYS", "plasmid:tests:cluster")) as string[];
+    const fields = (await server.command("HKEYS", `${prefixOf("tests")}cluster`)) as string[];
     expect(fields.filter(field => /^(name|copy):/.test(field) || field.includes(dead.node.id))).toEqual([]);
     expect(await server.command("KEYS", `*${dead.node.id}`)).toEqual([]);
   });

@@ -12,7 +12,6 @@ test.each([
   ["redis+unix:///run/a@b.sock?db=3", { host: "/run/a@b.sock", database: 3, label: "the directory at /run/a@b.sock" }],
   ["valkey+unix://:p@/run/s", { host: "/run/s", credentials: ":p@", label: "the directory at /run/s" }],
   ["redis:///1", { host: "localhost", database: 1 }],
-  ["redis:6380", { host: "redis", port: 6380 }],
 ])("%s names a server", (url, server) =>
   expect(parseDirectoryUrl(url)).toEqual({ server: expect.objectContaining(server) }),
 );
@@ -36,6 +35,8 @@ test.each([
 
 test.each([
   ["http://host", "is not a Redis URL"],
+  ["redis:6380", "is not a Redis URL"],
+  ["redis://host?db=1&family=4&ssl", "unknown query parameters (family, ssl)"],
   ["redis://host:99999", "invalid host or port"],
   ["redis://one,two", "For Sentinel, write"],
   ["redis://host/1?db=2", "two different databases"],
@@ -49,14 +50,7 @@ test.each([
   ["redis+sentinel://one/main?timeout=1", "unknown query parameters (timeout)"],
 ])("%s is refused", (url, message) => expect(() => parseDirectoryUrl(url)).toThrow(message));
 
-test("unknown parameters, which released versions accept, cause a warning", () => {
-  expect(parseDirectoryUrl("redis://host?db=1&family=4&ssl")).toMatchObject({
-    server: { database: 1 },
-    warning: expect.stringContaining("unknown query parameters (family, ssl)"),
-  });
-});
-
-test("no error, warning or label contains a part of a password that is not percent-encoded", () => {
+test("no error or label contains a part of a password that is not percent-encoded", () => {
   const password = fc.string({ unit: fc.constantFrom(..."ZZ1@:/#?%=&,") });
   const place = fc.constantFrom(
     "redis://user:$@host/0",
@@ -68,7 +62,7 @@ test("no error, warning or label contains a part of a password that is not perce
   const shown = (url: string) => {
     try {
       const parsed = parseDirectoryUrl(url);
-      return "server" in parsed ? [parsed.server.label, parsed.warning] : parsed.sentinels.map(({ label }) => label);
+      return "server" in parsed ? parsed.server.label : parsed.sentinels.map(({ label }) => label);
     } catch (error) {
       expect(error).toMatchObject({ code: "ERR_PLASMID_INVALID" });
       return Bun.inspect((error as Error).message);

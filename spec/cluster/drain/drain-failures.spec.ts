@@ -7,6 +7,7 @@ import { until } from "../../support/until.ts";
 import {
   BRIEF_EXPORT,
   evictUnreferenced,
+  exportBriefly,
   FAST_DEATH,
   PATIENT,
   TestCluster,
@@ -25,10 +26,7 @@ async function prepare(timeouts = FAST_DEATH) {
   await Promise.all([cluster.add(["--capacity", "64MiB"]), cluster.add(["--capacity", "32MiB"])]);
   await cluster.untilComplete();
   const [a, , c] = cluster.nodes as [TestNode, TestNode, TestNode];
-  const texts = Array.from({ length: COUNT }, (_, i) => {
-    using ref = a.store.put(new Uint8Array(1.5 * MIB).fill(i));
-    return ref.export(BRIEF_EXPORT);
-  });
+  const texts = Array.from({ length: COUNT }, (_, i) => exportBriefly(a.store.put(new Uint8Array(1.5 * MIB).fill(i))));
   const refs = texts.map(text => c.store.parse<Uint8Array>(text));
   await a.store.putAsync(new Uint8Array(2 * MIB), { name: "name", pin: "name", anywhere: true });
   await untilOnlyOthersPin(a, ...texts);

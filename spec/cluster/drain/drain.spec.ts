@@ -12,8 +12,8 @@ import { temporaryFolder } from "../../support/program.ts";
 import { until } from "../../support/until.ts";
 import * as tasks from "../../tasks/defined.ts";
 import {
-  BRIEF_EXPORT,
   evictUnreferenced,
+  exportBriefly,
   PATIENT,
   SMALL_STORE,
   TestCluster,
@@ -33,7 +33,7 @@ describe.skipIf(withoutDirectory)("a drain", () => {
     const [a, b, c] = cluster.nodes as [TestNode, TestNode, TestNode];
     let chain: ObjectRef = a.store.put("innermost");
     for (let i = 0; i < 50; i++) chain = a.store.put([chain]);
-    const neededText = chain.export(BRIEF_EXPORT);
+    const neededText = exportBriefly(chain);
     const needed = c.store.parse(neededText);
     const pinned = String(a.store.put(new Uint8Array(2 * MIB).fill(7), { pin: true }));
     const exported = a.store.put("exported").export({ ttl: 600_000 });
@@ -41,7 +41,7 @@ describe.skipIf(withoutDirectory)("a drain", () => {
     const local = String(a.store.put("local", { name: "local", pin: "name" }));
     await untilOnlyOthersPin(a, neededText);
 
-    const { code, out } = await drain(a, "--json");
+    const { code, out } = await drain(a, "--json", "--force");
     expect([code, JSON.parse(out)]).toMatchObject([0, { state: "drained", movedObjects: 54, localObjects: 1 }]);
     const ready = await a.server.fetch("/readyz");
     expect([ready.status, await ready.text()]).toEqual([503, expect.stringContaining("ERR_PLASMID_DRAINING")]);
@@ -75,7 +75,7 @@ describe.skipIf(withoutDirectory)("a drain", () => {
     const [a, b] = cluster.nodes as [TestNode, TestNode];
     const c = await cluster.add(["--capacity", "4MiB"]);
     await cluster.untilComplete();
-    const put = (value: string) => a.store.put(value).export(BRIEF_EXPORT);
+    const put = (value: string) => exportBriefly(a.store.put(value));
     const [released, passedOn, freedEarly, freedLate] = [put("released"), put("passed on"), put("early"), put("late")];
     const refs = [released, passedOn, freedEarly, freedLate].map(text => c.store.parse(text));
     const freedOnOld = a.store.put("freed on the old home", { pin: true });

@@ -3,7 +3,6 @@ import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { LinkClient, type LinkOptions } from "../../../src/cluster/link/link-client.ts";
 import { LinkServer } from "../../../src/cluster/link/link-server.ts";
-import type { Logins } from "../../../src/cluster/link/logins.ts";
 import { HELLO_PATH, type LinkIdentity, TUNNEL_PATH } from "../../../src/cluster/link/protocol.ts";
 import { type ServedTunnel, serveTunnel } from "../../../src/cluster/link/tunnel-server.ts";
 import { routeUpgrades } from "../../../src/rpc/accept.ts";
@@ -23,7 +22,6 @@ interface Context {
 
 interface NodeOptions {
   readonly tls?: { key: string; cert: string };
-  readonly logins?: Logins;
   /** The `serveTunnel` of a release. The node then has no support for Upgrade. */
   readonly released?: (request: IncomingMessage, response: ServerResponse, tunnel: ServedTunnel) => Promise<void>;
   /** The functions of a release that supports Upgrade, in place of this version's. */
@@ -45,9 +43,9 @@ export class LinkNode implements AsyncDisposable {
 
   private constructor(
     identity: LinkIdentity,
-    { tls, logins, released, upgrades = { serveTunnel, routeUpgrades } }: NodeOptions,
+    { tls, released, upgrades = { serveTunnel, routeUpgrades } }: NodeOptions,
   ) {
-    this.link = new LinkServer(identity, logins);
+    this.link = new LinkServer(identity);
     const routes: Route<Context>[] = [
       {
         method: "POST",

@@ -2,12 +2,16 @@ import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
 import { createServer } from "node:net";
-import { AbortedError, NodeUnavailableError } from "../../../src/base/errors.ts";
+import { AbortedError, NodeUnavailableError, VersionError } from "../../../src/base/errors.ts";
 import { LinkClient } from "../../../src/cluster/link/link-client.ts";
+import { LinkServer } from "../../../src/cluster/link/link-server.ts";
 import { Logins } from "../../../src/cluster/link/logins.ts";
-import { HELLO_PATH } from "../../../src/cluster/link/protocol.ts";
+import { HELLO_PATH, INTRODUCTION, newNonce, proveHello } from "../../../src/cluster/link/protocol.ts";
 import { DecodeError, encode } from "../../../src/codec/index.ts";
 import { decodeMessage, encodeMessage, MAX_MESSAGE_BYTES } from "../../../src/rpc/encoding.ts";
+import { useClock } from "../../../src/runtime/time/clock.ts";
+import { realClock } from "../../../src/runtime/time/real-clock.ts";
+import { OWN_RELEASE } from "../../../src/tasks/protocol/release.ts";
 import { selfSigned, withoutOpenssl } from "../../support/certificate.ts";
 import { outputOf } from "../../support/child-output.ts";
 import { holdTimers } from "../../support/held-timers.ts";
@@ -113,15 +117,21 @@ describe("login", () => {
     expect(error!.message).toContain(`Node ${HOME} is at`);
   });
 
-  test("neighbouring protocol versions work together, and others cause a clear error", async () => {
-    await using home = await LinkNode.start({ version: 5 });
-    for (const version of [4, 5, 6])
-      expect(await home.client({ version }).request("POST", "/echo", version)).toBe(version);
-    for (const version of [3, 7]) {
-      const error = await failure(home.client({ version }).request("POST", "/echo", version));
-      expect(error).toBeInstanceOf(NodeUnavailableError);
-      expect(error!.message).toContain(`speaks version 5 of the protocol, and node ${GUEST} version ${version}`);
-    }
+  test.each([
+    [{ version: 1 }, "0.8 or earlier (sharing number 0)"],
+    [{ version: INTRODUCTION.version + 1, release: "7.0.0" }, `7.0.0 (sharing number ${OWN_RELEASE.sharing + 1})`],
+  ])("a login with %j is refused, and the error names both releases", (other, release) => {
+    const hello = { ...other, node: GUEST, nonce: newNonce() };
+    const body = encodeMessage({ ...hello, proof: proveHello(SECRET, hello) });
+    const logIn = () => new LinkServer({ node: HOME, secret: SECRET }).hello(body);
+    expect(logIn).toThrow(VersionError);
+    expect(logIn).toThrow(`${GUEST} has release ${release}, which cannot work with release ${OWN_RELEASE.release}`);
+  });
+
+  test("another release with the same sharing number logs in", () => {
+    const hello = { ...INTRODUCTION, release: "7.0.0", node: GUEST, nonce: newNonce() };
+    const body = encodeMessage({ ...hello, proof: proveHello(SECRET, hello) });
+    expect(decodeMessage(new LinkServer({ node: HOME, secret: SECRET }).hello(body))).toMatchObject({ node: HOME });
   });
 
   test("a connection survives a restart of either side", async () => {
@@ -157,7 +167,8 @@ describe("login", () => {
 
   test("a login expires after an hour idle, or 10 s after a hello that no request follows", () => {
     let now = 0;
-    const logins = new Logins(() => now);
+    using _ = useClock({ ...realClock, now: () => now });
+    const logins = new Logins();
     logins.begin("a", GUEST, "key");
     now = 10_001;
     expect(logins.find("a")).toBeUndefined();

@@ -32,8 +32,10 @@ describe.skipIf(withoutDirectory)("nodes that cannot reach each other", () => {
     test(`keep working and reconnect afterwards: ${name} of one node are lost`, async () => {
       const [first, second] = [a.store.put("first"), a.store.put("second", { pin: true })];
       const held = b.store.parse(String(first));
-      const back = a.store.parse(b.store.put("back").export({ ttl: 1000 }));
-      await until(() => pinsOf(a, String(first)) === 1);
+      const original = b.store.put("back");
+      const back = a.store.parse(String(original));
+      await until(() => pinsOf(a, String(first)) === 1 && pinsOf(b, String(original)) === 1);
+      original[Symbol.dispose]();
       a.proxy!.hold(cut);
       const text = String(second);
       const { error } = await cluster.withinRenewals([b], timeouts.maxFetchSilenceMs, () =>

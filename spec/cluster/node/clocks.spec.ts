@@ -7,6 +7,7 @@ import { hoursAhead, ShiftedClock } from "../../support/shifted-clock.ts";
 import { until } from "../../support/until.ts";
 import type { Calls } from "../clock-program.ts";
 import { FAST_DEATH, pinsOf, TestCluster, type TestNode } from "../cluster.ts";
+import { prefixOf } from "../renewals.ts";
 
 const timeouts = scaled(FAST_DEATH, DEFAULT_TIMEOUTS);
 
@@ -51,15 +52,17 @@ for (const [direction, hours] of [
       };
       // The fence changes when a node has to register again.
       const fences = async () => {
-        const keys = (await cluster.directory.command("KEYS", "plasmid:main:node:*")) as string[];
+        const keys = (await cluster.directory.command("KEYS", `${prefixOf("main")}node:*`)) as string[];
         return await Promise.all(keys.sort().map(key => cluster.directory.command("HGET", key, "fence")));
       };
 
       // The nodes log in to each other before the change.
       await exchange("before");
-      const kept = String(other.store.put("kept"));
+      const own = other.store.put("kept");
+      const kept = String(own);
       await program.call("keep", kept);
       await until(() => pinsOf(other, kept) === 1);
+      own[Symbol.dispose]();
       const registered = await fences();
       const [long, short] = [await program.call("export", 600_000), await program.call("export", timeouts.nodeLifeMs)];
 

@@ -1,13 +1,14 @@
 /** A node whose server is restarted, by SIGTERM or after a crash, loses nothing. */
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { MIN_INHERITED_PIN_MS } from "../../../src/cluster/timeouts.ts";
 import { AbortedError, NodeUnavailableError, ObjectLostError, Store, TimedOutError } from "../../../src/index.ts";
 import { withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
 import {
-  BRIEF_EXPORT,
   deathMs,
   evictUnreferenced,
+  exportBriefly,
   FAST_DEATH,
   failureOf,
   PATIENT,
@@ -40,7 +41,7 @@ async function addNode(...options: string[]): Promise<TestNode> {
 
 describe.skipIf(withoutDirectory)("a node that is stopped with SIGTERM", () => {
   test("is awaited for longer than a dead one, and keeps its objects, refs and names", async () => {
-    const [ofA, ofB] = [a.store.put("of a").export(BRIEF_EXPORT), b.store.put("of b").export(BRIEF_EXPORT)];
+    const [ofA, ofB] = [exportBriefly(a.store.put("of a")), exportBriefly(b.store.put("of b"))];
     const [onB, onA] = [b.store.parse(ofA), a.store.parse(ofB)];
     const named = await a.store.putAsync("named", { name: "name", pin: "name", anywhere: true });
     const later = String(b.store.put("later", { pin: true }));
@@ -150,7 +151,7 @@ test.skipIf(withoutDirectory)(
       timeouts: PATIENT,
     });
     const [home, reader] = patient.nodes as [TestNode, TestNode];
-    const texts = ["crash", "directory"].map(value => home.store.put(value).export(BRIEF_EXPORT));
+    const texts = ["crash", "directory"].map(value => exportBriefly(home.store.put(value)));
     const refs = texts.map(text => reader.store.parse(text));
     await home.store.putAsync("named", { name: "name", pin: "name", anywhere: true });
     await untilOnlyOthersPin(home, ...texts);
@@ -167,6 +168,25 @@ test.skipIf(withoutDirectory)(
     evictUnreferenced(home);
     expect(await reader.store.get(refs[1]!)).toBe("directory");
     await until(async () => (await reader.server.fetch("/v1/cluster/names/name")).ok);
+  },
+  60_000,
+);
+
+test.skipIf(withoutDirectory)(
+  "the first node to return to an empty directory keeps what the others need",
+  async () => {
+    await using own = await TestCluster.start(2, SMALL_STORE);
+    const [home, reader] = own.nodes as [TestNode, TestNode];
+    const text = exportBriefly(home.store.put("needed"));
+    const held = reader.store.parse(text);
+    await untilOnlyOthersPin(home, text);
+    await Promise.all([home.stop(), reader.stop()]);
+    await own.directory.command("FLUSHALL");
+    await home.start();
+    await Bun.sleep(MIN_INHERITED_PIN_MS + 1000);
+    evictUnreferenced(home);
+    await reader.start();
+    expect(await reader.store.get(held)).toBe("needed");
   },
   60_000,
 );

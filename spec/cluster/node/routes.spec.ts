@@ -32,7 +32,7 @@ describe.skipIf(withoutDirectory)("the routes of a cluster", () => {
     "wait=0.005",
     "wait&timeout=5ms",
     "wait=true&timeout=5",
-    "wait=1&timeoutMs=5",
+    "wait=1&timeout=5",
     "wait=1h&timeout=5",
   ])("a wait for a name times out with ?%s", async parameter => {
     const response = await node.server.fetch(`/v1/cluster/names/missing?${parameter}`);
@@ -61,6 +61,10 @@ describe.skipIf(withoutDirectory)("the routes of a cluster", () => {
     // A lookup of an object does not keep it alive.
     expect(node.store.holders(ref).map(({ pid }) => pid)).not.toContain(node.server.child.pid);
     await ask("PUT", "/v1/cluster/names/shared", { ref: String(ref) });
+    await ask("PUT", "/v1/cluster/names/shared", { ref: String(ref), replace: true });
+    const coded = { method: "PUT", body: JSON.stringify({ ref: String(ref) }), headers: { "content-encoding": "br" } };
+    const refused = await node.server.fetch("/v1/cluster/names/shared", coded);
+    expect([refused.status, refused.headers.get("accept-encoding")]).toEqual([415, "identity"]);
     await ask("GET", "/v1/cluster/names/shared");
     await ask("DELETE", "/v1/cluster/names/shared");
     await ask("PUT", "/v1/cluster/names?name=..", { ref: String(ref) });
@@ -91,16 +95,14 @@ describe.skipIf(withoutDirectory)("the routes of a cluster", () => {
       ["tasks/batch", { from: "a.1", to: undefined, sequence: 0, messages: [] }],
       ["tasks/bundle", { module: "/none.ts", version: "" }],
       ["tasks/probe", false],
-      ["tasks/idle", null],
       ["tasks/bytes", [String(ref)]],
-      ["tasks/run", { epoch: "a", parts: [] }],
       ["tasks/done", { epoch: "a", parts: [] }],
       ["tasks/states", { epoch: "a", parts: [1] }],
       ["tasks/cancel", { epoch: "a", parts: [1] }],
-      ["tasks/ended", { epoch: "a", parts: [1] }],
-      ["tasks/find-actor", ["none"]],
+      ["tasks/find-actor", "none"],
       ["tasks/call-actor", { epoch: "a", parts: [] }],
-      ["tasks/end-actor", [1]],
+      ["tasks/count-calls", { client: 1, max: 1 }],
+      ["tasks/end-actor", { number: 1 }],
       ["tasks/displaced", null],
       ["tasks/keep", [String(ref)]],
       ["tasks/gate", { gate: String(ref), goesOn: false }],
@@ -110,13 +112,12 @@ describe.skipIf(withoutDirectory)("the routes of a cluster", () => {
       asked.add(operationOf("POST", `/v1/cluster/${name}`)!.operationId);
     }
     asked.add(operationOf("POST", "/v1/cluster/hello")!.operationId);
-    const path = `/v1/cluster/objects/${idText(ref)}?slot=${ref.slot}&from=0`;
+    const path = `/v1/cluster/objects/${idText(ref)}/1?slot=${ref.slot}&from=0`;
     const payload = await link.open("GET", path, AbortSignal.timeout(5000));
     expect(payload.status).toBe(200);
     expect((await payload.bytes()).length).toBeGreaterThan(8);
-    asked.add(operationOf("GET", `/v1/cluster/objects/${idText(ref)}`)!.operationId);
     // This node's copy has format 1, so it cannot continue a download in format 2.
-    const later = await link.open("GET", path.replace("?", "/2?"), AbortSignal.timeout(5000));
+    const later = await link.open("GET", path.replace("/1?", "/2?"), AbortSignal.timeout(5000));
     expect(later.status).toBe(404);
     asked.add(operationOf("GET", `/v1/cluster/objects/${idText(ref)}/2`)!.operationId);
     for (const from of [5, 2 ** 20]) {
@@ -124,8 +125,7 @@ describe.skipIf(withoutDirectory)("the routes of a cluster", () => {
       expect({ from, status: refused.status }).toEqual({ from, status: 400 });
     }
     const channel = await link.open("POST", "/v1/cluster/channel", AbortSignal.timeout(5000));
-    expect(channel.status).toBe(200);
-    await channel.body!.cancel();
+    expect([channel.status, await channel.text()]).toEqual([400, expect.stringContaining("Upgrade: plasmid-rpc")]);
     asked.add(operationOf("POST", "/v1/cluster/channel")!.operationId);
     expect(CLUSTER.filter(id => !asked.has(id))).toEqual([]);
   });
@@ -135,7 +135,7 @@ describe.skipIf(withoutDirectory)("the routes of a cluster", () => {
       const response = await node.server.fetch(`/v1/cluster/${name}`, { method: "POST", body: "x" });
       expect({ name, status: response.status }).toEqual({ name, status: 401 });
     }
-    const response = await node.server.fetch(`/v1/cluster/objects/${"0".repeat(32)}?slot=1&from=0`);
+    const response = await node.server.fetch(`/v1/cluster/objects/${"0".repeat(32)}/1?slot=1&from=0`);
     expect(response.status).toBe(401);
   });
 });

@@ -5,14 +5,15 @@ import { NodeUnavailableError, ObjectLostError } from "../../../src/base/errors.
 import { withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
 import {
-  BRIEF_EXPORT,
   deathMs,
+  exportBriefly,
   failureOf,
   SHORT_TIMEOUT,
   TestCluster,
   type TestNode,
   untilOnlyOthersPin,
 } from "../cluster.ts";
+import { prefixOf } from "../renewals.ts";
 
 // These tests use the default intervals: a server must be able to restart within its timeout, and more frequent renewals
 // would hide a stale list of nodes.
@@ -33,7 +34,7 @@ afterAll(() => cluster?.[Symbol.asyncDispose]());
 describe.skipIf(withoutDirectory)("a killed server of a node", () => {
   test("leaves its programs a working store, and no object is lost after its restart", async () => {
     // Afterwards, only the other node keeps each object.
-    const [ofA, ofB] = [a.store.put("of a").export(BRIEF_EXPORT), b.store.put("of b").export(BRIEF_EXPORT)];
+    const [ofA, ofB] = [exportBriefly(a.store.put("of a")), exportBriefly(b.store.put("of b"))];
     const [held, received] = [b.store.parse(ofA), a.store.parse(ofB)];
     await Promise.all([untilOnlyOthersPin(a, ofA), untilOnlyOthersPin(b, ofB)]);
     await b.kill();
@@ -94,7 +95,7 @@ describe.skipIf(withoutDirectory)("a node that was partitioned until it was decl
     b.server.child.kill("SIGSTOP");
     expect((await failureOf(c.store.get(c.store.parse(texts[0]!)))).error).toBeInstanceOf(ObjectLostError);
     b.server.child.kill("SIGCONT");
-    await until(async () => (await cluster.directory.command("SCARD", "plasmid:main:nodes")) === 3);
+    await until(async () => (await cluster.directory.command("SCARD", `${prefixOf("main")}nodes`)) === 3);
     expect(await c.store.get(c.store.parse(texts[1]!))).toBe("after");
   }, 60_000);
 });
@@ -106,7 +107,7 @@ test.skipIf(withoutDirectory)(
     const { nodeLifeMs, nodeGoneMs } = SHORT_TIMEOUT;
     await until(() => performance.now() - startedAt > nodeLifeMs + nodeGoneMs + 200);
     const fresh = await cluster.add([]);
-    const ref = fresh.store.put("new");
+    using ref = fresh.store.put("new");
     expect(await c.store.get(c.store.parse(String(ref)))).toBe("new");
   },
   60_000,
@@ -116,7 +117,7 @@ test.skipIf(withoutDirectory)(
   "a node with another secret receives no objects, and its log gives the reason",
   async () => {
     const tokens = join(c.folder.path, "other-tokens");
-    writeFileSync(tokens, "write another-secret-of-this-test\n", { mode: 0o600 });
+    writeFileSync(tokens, "write the-token-of-this-test\nnode another-secret-of-this-test\n", { mode: 0o600 });
     const stranger = await cluster.add(["--capacity", "64MiB", "--token-file", tokens], {
       timeouts: { maxFetchSilenceMs: 1000 },
     });

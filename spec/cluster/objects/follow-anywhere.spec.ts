@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
 import { attempt } from "../../../src/base/attempt.ts";
-import { InvalidArgumentError, NameTakenError, StoreClosedError } from "../../../src/base/errors.ts";
+import { NameTakenError, StoreClosedError } from "../../../src/base/errors.ts";
 import { connect } from "../../../src/cluster/index.ts";
 import { SharedList } from "../../../src/collections/index.ts";
 import { Store } from "../../../src/store/store.ts";
@@ -125,14 +125,15 @@ test("the store of Pool.connect publishes, gets and follows names", async () => 
   await expect(pool.store.putAsync(3, { name: "to-pool", anywhere })).rejects.toThrow(NameTakenError);
 });
 
-test("a store without a connection warns and reads the local name", async () => {
+test("a store without a connection refuses to read or publish a name of the cluster", async () => {
   using store = Store.open("main", { directory: a.folder.path });
-  const warning = new Promise<Error>(resolve => process.once("warning", resolve));
   store.put("here", { name: "local" });
-  expect(store.current("local", { anywhere }).value).toBe("here");
-  expect(await store.get<string>("local", { anywhere })).toBe("here");
-  expect((await warning).message).toContain("no connection to a cluster");
-  expect(() => store.put(1, { name: "other", anywhere })).toThrow(InvalidArgumentError);
+  const refusal = "needs a connection to a cluster";
+  expect(() => store.current("local", { anywhere })).toThrow(refusal);
+  expect(() => store.follow("local", { anywhere })).toThrow(refusal);
+  await expect(store.get("local", { anywhere })).rejects.toThrow(refusal);
+  await expect(store.putAsync(1, { name: "other", anywhere })).rejects.toThrow(refusal);
+  expect(store.contains("other")).toBe(false);
 });
 
 test("current and follow outlast a restart of their server and of the directory", async () => {

@@ -35,7 +35,7 @@ describe.skipIf(withoutDirectory)("objects that another node needs", () => {
     await home.start();
     expect(await other.store.get(refs)).toEqual(texts.map((_, i) => i));
     for (const ref of refs) ref[Symbol.dispose]();
-    await until(() => home.store.stats().evictable === count);
+    await until(() => home.store.stats().objects === 0);
   }, 240_000);
 
   test("can be spilled", async () => {

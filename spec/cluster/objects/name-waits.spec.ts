@@ -38,7 +38,7 @@ const refusal = (status: number, code: string) => Response.json({ error: { code,
 const wait = (options = {}) => node.get("rows", { anywhere: true, ...options }).catch(error => error);
 
 test("a wait for a name can outlast the time limit of a single request", async () => {
-  const ref = node.store.put(7);
+  using ref = node.store.put(7);
   answers = [refusal(404, "ERR_PLASMID_TIMED_OUT"), Response.json({ ref: String(ref) })];
   expect(await wait()).toBe(7);
   answers = [refusal(404, "ERR_PLASMID_TIMED_OUT")];

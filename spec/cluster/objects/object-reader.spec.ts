@@ -1,12 +1,10 @@
-import { describe, expect, mock, spyOn, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import { StoreFullError } from "../../../src/base/errors.ts";
 import { type ObjectAnswer, unpackAnswers } from "../../../src/cluster/objects/messages.ts";
 import { ExportedObjects } from "../../../src/cluster/objects/references/exported-objects.ts";
 import { ObjectReader, type Payload } from "../../../src/cluster/objects/serving/object-reader.ts";
-import { toFormat1 } from "../../../src/codec/convert.ts";
 import { decode, encode } from "../../../src/codec/index.ts";
 import { formatOf } from "../../../src/codec/wire/header.ts";
-import type { Converted } from "../../../src/copy/convert.ts";
 import type { ObjectRef } from "../../../src/index.ts";
 import { openMessages, Store } from "../../../src/store/store.ts";
 import { TestFolder } from "../../server/serve.ts";
@@ -35,10 +33,14 @@ test("a long encoded value is read in place, and its lease ends afterwards", asy
   using messages = openMessages("main", { directory: folder.path });
   const ref = store.put("text ".repeat(100_000));
   const leases = () => store.internals.inspector.objectInfo(ref)!.leases;
-  await readerOf(messages).read(ref, async payload => {
-    expect((payload as Uint8Array[])[0]).toHaveLength(500_005);
-    expect(leases()).toBe(1);
-  });
+  await readerOf(messages).read(
+    ref,
+    async payload => {
+      expect((payload as Uint8Array[])[0]).toHaveLength(500_005);
+      expect(leases()).toBe(1);
+    },
+    1,
+  );
   expect(leases()).toBe(0);
 });
 
@@ -67,7 +69,7 @@ test("an object that is spilled just before its lease is described again, but no
   expect(await stateOf()).toBe("failed");
 });
 
-describe("for a peer that reads only format 1", () => {
+describe("objects are sent as they are stored", () => {
   const rowsOf = (length: number) => Array.from({ length }, (_, id) => ({ id, kind: `a repeated string ${id % 3}` }));
   const wordsOf = (...refs: ObjectRef[]) =>
     Uint32Array.from(refs.flatMap(({ slot, a, b, c, d }) => [slot, a, b, c, d]));
@@ -81,71 +83,36 @@ describe("for a peer that reads only format 1", () => {
     return bytes;
   }
 
-  test("small objects are converted, and their neighbours in the batch stay as they are", async () => {
+  test("small objects of different formats share a batch", async () => {
     using folder = new TestFolder();
     using store = Store.open("main", { directory: folder.path, capacity: "16MiB" });
     using messages = openMessages("main", { directory: folder.path });
     const values = ["before", rowsOf(40), "after"];
     const words = wordsOf(...store.putMany(values));
-    for (const format of [1, 2] as const) {
-      const answers = unpackAnswers(await readerOf(messages).describe(words, format));
-      const payloads = answers.map(answer => answer.state === "sealed" && answer.payload?.toHex());
-      expect(payloads).toEqual(values.map(value => encode(value, { format }).toHex()));
-    }
+    const answers = unpackAnswers(await readerOf(messages).describe(words));
+    expect(answers).toMatchObject([1, 2, 1].map((format, i) => ({ format, payload: encode(values[i]) })));
   });
 
   test.each([
     ["in memory", 5000],
     ["larger than the store", 1 << 18],
-  ])("an object %s has the described size in each format", async (_, length) => {
+  ])("an object %s has the described size, and is refused in another format", async (_, length) => {
     using folder = new TestFolder();
     using store = Store.open("main", { directory: folder.path, capacity: "1MiB", spill: `${folder.path}/spill` });
     using messages = openMessages("main", { directory: folder.path });
     const [rows, samples] = [rowsOf(20_000), new Float64Array(length).fill(1)];
     const ref = store.put({ rows, samples });
     const reader = readerOf(messages);
-    for (const format of [1, 2]) {
-      let answer!: ObjectAnswer;
-      await until(async () => {
-        answer = (await reader.describe(wordsOf(ref), format)).objects[0]!;
-        return answer.state !== "unsealed";
-      });
-      const bytes = await bytesOf(reader, ref, format);
-      const inband = bytes.subarray(0, bytes.length - samples.byteLength);
-      expect(answer).toMatchObject({ state: "sealed", format, inband: inband.length });
-      const buffers = [new Uint8Array(bytes.subarray(inband.length))];
-      expect([formatOf(inband), decode(inband, { buffers })]).toEqual([format, { rows, samples }]);
-    }
-  });
-
-  test("a slow conversion runs once, in the other thread, while the peer is told to ask again", async () => {
-    using folder = new TestFolder();
-    using store = Store.open("main", { directory: folder.path, capacity: "16MiB" });
-    using messages = openMessages("main", { directory: folder.path });
-    const rows = rowsOf(20_000);
-    const ref = store.put(rows);
-    const { promise, resolve } = Promise.withResolvers<Converted>();
-    const convert = mock(() => promise);
-    const reader = new ObjectReader(messages, new ExportedObjects(messages), convert);
-    expect((await reader.describe(wordsOf(ref), 1)).objects).toEqual([{ state: "unsealed" }]);
-    const converted = encode(rows, { format: 1 });
-    resolve({ inband: converted });
-    expect((await reader.describe(wordsOf(ref), 1)).objects).toMatchObject([{ inband: converted.length }]);
-    expect((await bytesOf(reader, ref, 1)).equals(converted)).toBe(true);
-    expect(convert).toHaveBeenCalledTimes(1);
-    expect(store.internals.inspector.objectInfo(ref)!.leases).toBe(0);
-  });
-
-  test("a failed conversion is reported with its reason", async () => {
-    using folder = new TestFolder();
-    using store = Store.open("main", { directory: folder.path, capacity: "16MiB" });
-    using messages = openMessages("main", { directory: folder.path });
-    const ref = store.put(rowsOf(20_000));
-    const convert = async () => ({
-      inband: toFormat1({ inband: encode(rowsOf(20_000)), buffers: [], references: [] }, 100_000),
+    let answer!: ObjectAnswer;
+    await until(async () => {
+      answer = (await reader.describe(wordsOf(ref))).objects[0]!;
+      return answer.state !== "unsealed";
     });
-    const reader = new ObjectReader(messages, new ExportedObjects(messages), convert);
-    const failed = { state: "failed" as const, reason: expect.stringContaining("upgrade its reader") };
-    expect((await reader.describe(wordsOf(ref), 1)).objects).toEqual([failed]);
+    const bytes = await bytesOf(reader, ref, 2);
+    const inband = bytes.subarray(0, bytes.length - samples.byteLength);
+    expect(answer).toMatchObject({ state: "sealed", format: 2, inband: inband.length });
+    const buffers = [new Uint8Array(bytes.subarray(inband.length))];
+    expect([formatOf(inband), decode(inband, { buffers })]).toEqual([2, { rows, samples }]);
+    for (const format of [1, 3]) await expect(bytesOf(reader, ref, format)).rejects.toThrow("in format 2");
   });
 });

@@ -8,6 +8,7 @@ import {
   TimedOutError,
 } from "../../../src/base/errors.ts";
 import { SharedMap } from "../../../src/collections/index.ts";
+import type { PutOptions } from "../../../src/index.ts";
 import { ObjectRef } from "../../../src/object/ref.ts";
 import { Store } from "../../../src/store/store.ts";
 import type { WaitOptions } from "../../../src/store/wait/wait-options.ts";
@@ -135,16 +136,14 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
     expect(await b.connection.get<unknown>(["/x", ref.export()], { anywhere: true })).toEqual(["/x", { v: 1 }]);
   });
 
-  test("drafts and putMany() publish their names, too", async () => {
-    const [one] = a.store.putMany([[1], [2]], { names: ["one", "two"], anywhere: true });
-    using draft = a.store.allocate(Int32Array, 1, { name: "drafted", anywhere: true });
-    using laidOut = a.store.allocate({ x: [Int32Array, 1] }, { name: "laid-out", anywhere: true });
-    draft.view[0] = 3;
-    draft.seal();
-    laidOut.seal();
-    const got = ["one", "two", "drafted", "laid-out"].map(name => b.connection.get(name, { anywhere: true }));
-    expect(await Promise.all(got)).toEqual([[1], [2], Int32Array.of(3), { x: new Int32Array(1) }]);
-    expect(a.store.contains(one!)).toBe(true);
+  test("calls that could not report a failure to publish refuse to", async () => {
+    const options = { name: "unpublished", anywhere: true } as PutOptions;
+    const advice = "To publish a name across a cluster, use putAsync.";
+    expect(() => a.store.put(1, options)).toThrow(advice);
+    expect(() => a.store.putMany([1], { names: ["unpublished"], anywhere: true } as PutOptions)).toThrow(advice);
+    expect(() => a.store.allocate(Int32Array, 1, options)).toThrow(advice);
+    await expect(a.store.allocateAsync(Int32Array, 1, options)).rejects.toThrow(advice);
+    expect(a.store.contains("unpublished")).toBe(false);
   });
 
   test("a name that another node has published is refused with one piece of advice", async () => {
@@ -157,7 +156,8 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
 
   test("a failed precondition leaves a published name as it is", async () => {
     await a.store.putAsync(1, { name: "guarded", anywhere: true, pin: "name" });
-    const body = JSON.stringify({ ref: String(a.store.put(2)), replace: true });
+    using ref = a.store.put(2);
+    const body = JSON.stringify({ ref, replace: true });
     for (const headers of [{ "if-none-match": "*" }, { "if-match": '"other"' }] as Record<string, string>[]) {
       for (const init of [{ method: "PUT", body }, { method: "DELETE" }])
         expect((await a.server.fetch("/v1/cluster/names/guarded", { ...init, headers })).status).toBe(412);
@@ -180,7 +180,7 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
     await until(() => b.store.putAsync("b", role).then(Boolean, () => false));
     expect(await a.connection.get("role", { anywhere: true })).toBe("b");
     // Nothing keeps this object alive.
-    await a.store.putAsync(1, { name: "cached", anywhere: true });
+    await a.store.putAsync(1, { name: "cached", anywhere: true, pin: false });
     await until(() => {
       evictUnreferenced(a);
       return !a.store.contains("cached");
@@ -243,7 +243,7 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
   });
 
   test("prefetch() skips freed objects, and refuses anything but a list of refs", async () => {
-    const own = [a.store.put(1), a.store.put(2)];
+    const own = [a.store.put(1, { pin: true }), a.store.put(2, { pin: true })];
     const [freed, wanted] = own.map(ref => b.store.parse(String(ref))) as [ObjectRef, ObjectRef];
     b.store.free(freed);
     b.connection.prefetch([freed, wanted]);

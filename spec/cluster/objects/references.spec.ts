@@ -9,9 +9,9 @@ import { withoutDirectory } from "../../support/directory.ts";
 import { scaled } from "../../support/long.ts";
 import { until } from "../../support/until.ts";
 import {
-  BRIEF_EXPORT,
   deathMs,
   evictUnreferenced,
+  exportBriefly,
   FAST_DEATH,
   failureOf,
   pinsOf,
@@ -21,6 +21,7 @@ import {
   type TestNode,
   untilOnlyOthersPin,
 } from "../cluster.ts";
+import { prefixOf } from "../renewals.ts";
 
 const timeouts = scaled(FAST_DEATH, DEFAULT_TIMEOUTS);
 
@@ -53,7 +54,7 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
       [text => b.store.parse(text).export({ ttl: 3000 }), () => undefined],
     ];
     for (const [keep, release] of keepers) {
-      const text = a.store.put(new Uint8Array(1000).fill(9)).export(BRIEF_EXPORT);
+      const text = exportBriefly(a.store.put(new Uint8Array(1000).fill(9)));
       keep(text);
       Bun.gc(true);
       await untilOnlyOthersPin(a, text);
@@ -113,10 +114,10 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
   }, 60_000);
 
   test("an object passed on between nodes survives the death of the node in the middle", async () => {
-    const direct = a.store.put("direct").export(BRIEF_EXPORT);
-    const inside = a.store.put("inside").export(BRIEF_EXPORT);
+    const direct = exportBriefly(a.store.put("direct"));
+    const inside = exportBriefly(a.store.put("inside"));
     // Only the node in the middle needs this one, so its pin shows when the home has dropped that node's references.
-    const witness = a.store.put("witness").export(BRIEF_EXPORT);
+    const witness = exportBriefly(a.store.put("witness"));
     const kept = (() => {
       b.store.pin(b.store.parse(witness));
       const box = b.store.put({ list: [b.store.parse(inside)] }, { pin: true });
@@ -138,14 +139,14 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
   }, 60_000);
 
   test("an object that only a killed node needed is freed soon after its node timeout", async () => {
-    const text = a.store.put(new Uint8Array(1000)).export(BRIEF_EXPORT);
+    const text = exportBriefly(a.store.put(new Uint8Array(1000)));
     const there = c.store.parse(text);
     await untilOnlyOthersPin(a, text);
     evictUnreferenced(a);
     expect(lives(a, text)).toBe(true);
     // On a busy machine a renewal can be late, which would shorten the time until the entry expires.
     const { nodeLifeMs, renewalMs, nodeGoneMs } = timeouts;
-    const key = `plasmid:main:lease:${(await c.connection.nodes())[0]!.id}`;
+    const key = `${prefixOf("main")}lease:${(await c.connection.nodes())[0]!.id}`;
     let start = 0;
     await until(async () => {
       start = performance.now();

@@ -43,7 +43,8 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
     for (const proxy of proxies) proxy.bytesPerSecond = 40 * MIB;
     let found = -1;
     await until(() => {
-      found = proxies.findIndex((proxy, i) => proxy.passed - before[i]! > 8 * MIB);
+      // A reset discards what is still in the proxy's send buffer, up to 4 MiB.
+      found = proxies.findIndex((proxy, i) => proxy.passed - before[i]! > 12 * MIB);
       return found >= 0;
     });
     return { first: proxies[found]!, second: proxies[1 - found]! };

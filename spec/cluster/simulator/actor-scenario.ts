@@ -12,8 +12,10 @@ export function withActors(scenario: Scenario, random: Random): Scenario {
   const oneIn = (count: number) => random(count) === 0;
   const pick = <T>(...choices: readonly T[]) => choices[random(choices.length)]!;
   const owners = [...new Set(scenario.calls.map(({ owner }) => owner))];
-  const nodes = scenario.nodes.map((setup, index) => ({ ...setup, isOld: !owners.includes(index) && oneIn(5) }));
+  const { nodes } = scenario;
   const others = [...nodes.keys()].filter(index => !owners.includes(index));
+  // The seeds that tests name depend on these draws.
+  for (const _ of others) random(5);
   const calls = [...scenario.calls];
   const incidents = [...scenario.incidents];
   for (let count = others.length > 0 ? pick(0, 1, 1, 2) : 0; count > 0; count--) {

@@ -5,7 +5,7 @@ import { type OpenOffer, PLAIN_SURPLUS } from "../../../src/cluster/tasks/state-
 import {
   ARGUMENT_ARRIVAL_MS,
   BUSY_NODE_TURN_MS,
-  OFFER_DELAY_MS,
+  OFFER_POLL_MS,
   SPARE_RETRY_WAIT_MS,
 } from "../../../src/cluster/timeouts.ts";
 import type { Job } from "../../../src/tasks/state-machine/job.ts";
@@ -95,7 +95,7 @@ function unusedSlotsOf({ state, queue, node, now }: Server): number {
 /** Call it when an owner grants a task. */
 export function checkGrant(server: Server, call: ServerCall): void {
   const { task, job, runner } = call;
-  check(!(task.actor && runner!.setup.isOld), () => `misplaced: ${runner!.id} would run ${task.actor!.name} as a task`);
+
   check(!task.isRead, () => `started again: ${task.name} is granted after it has yielded`);
   if (!task.isUndisturbed) return;
   for (const other of server.state.jobs.values()) {
@@ -141,7 +141,7 @@ export function checkPlace(server: Server, { task }: ServerCall): void {
   const { preferred, submittedAt } = task;
   if (node === preferred || !candidates.includes(preferred)) return;
   const { cpus, resources } = task.program.options;
-  const mayMove = (cpus !== 0 || resources !== undefined) && preferred.server.busyAt >= submittedAt - OFFER_DELAY_MS;
+  const mayMove = (cpus !== 0 || resources !== undefined) && preferred.server.busyAt >= submittedAt - OFFER_POLL_MS;
   check(mayMove, () => `misplaced: ${task.name} runs on ${node.id}, although ${preferred.id} is idle`);
 }
 

@@ -90,12 +90,18 @@ export function checkStarvation({ nodes }: Cluster): boolean {
     .flatMap(server => [...server.state.jobs.values()].map(job => server.callOf(job)))
     .filter(isQueued);
   for (const { task, job } of queued) {
-    const fits = ({ server: { state, queue } }: Node) =>
-      state.usedSlots + job.cpus <= queue.state.slots && state.resources.fits(job);
+    const fits = ({ server, server: { state, queue } }: Node) =>
+      state.usedSlots + job.cpus <= queue.state.slots && state.resources.fits(job) && !waitsForDeadNode(server);
     const node = bestFor(task).find(fits);
     check(node === undefined || waitsForUnknown(task), () => `starved: ${task.name} fits on ${node!.id}`);
   }
   return queued.length > 0;
+}
+
+// A request to a dead node takes seconds to time out, and its inputs use up the limit on bytes until then.
+function waitsForDeadNode(server: Server): boolean {
+  const isOnDeadNode = (need: Task) => need.home.entryOf(need).at?.server.isAlive === false;
+  return lacksBytes(server) && server.results.fetching.values().some(isOnDeadNode);
 }
 
 // The owner may not know that the node of the option `near`, or one that a retry waits for, cannot run the task.

@@ -2,14 +2,7 @@
 
 import { DEFAULT_TIMEOUTS } from "../../../src/base/timeouts.ts";
 import { dialogIdFor } from "../../../src/cluster/tasks/state-machine/dialogs.ts";
-import type {
-  Batch,
-  Effect,
-  Event,
-  Guest,
-  GuestClient,
-  Offer,
-} from "../../../src/cluster/tasks/state-machine/events.ts";
+import type { Batch, Effect, Event, Guest, GuestClient } from "../../../src/cluster/tasks/state-machine/events.ts";
 import { handle } from "../../../src/cluster/tasks/state-machine/machine.ts";
 import { isAnnouncedOnYield } from "../../../src/cluster/tasks/state-machine/runner.ts";
 import { State } from "../../../src/cluster/tasks/state-machine/state.ts";
@@ -36,11 +29,6 @@ const TIMEOUTS = {
   lostMs: MIN_DIALOG_LOSS_MS,
   settleMs: NODE_TIMEOUT_MS,
 };
-
-// Release 0.3 offers only plain tasks to idle nodes, and marks them only by the name of the group.
-function sometimesAsOf03(offer: Offer): Offer {
-  return offer.lane === "" && offer.id % 2 === 0 ? { ...offer, isOverflow: undefined } : offer;
-}
 
 export class Queue {
   readonly state: State;
@@ -222,7 +210,7 @@ export class Queue {
       this.streams[effect.type](effect.stream, effect.offer);
     } else if (effect.type === "read") {
       const { stream } = effect;
-      this.streams.read(stream, offers => this.emit({ type: "offers", stream, offers: offers.map(sometimesAsOf03) }));
+      this.streams.read(stream, offers => this.emit({ type: "offers", stream, offers }));
     } else if (effect.type === "list") {
       server.after(MIN_RENEWAL_INTERVAL_MS, () => {
         server.refresh();
@@ -285,8 +273,7 @@ export class Queue {
     const call = this.guests.get(guest);
     if (call === undefined) return;
     const { job } = call;
-    const hasFailed =
-      job?.state === "delayed" && job.retriesLeft < job.call.options.retries && guest.grant.returnsOnFailure;
+    const hasFailed = job?.state === "delayed" && job.retriesLeft < job.call.options.retries;
     const isRight = hasStarted ? !hasFailed && (call.wasOnWorker || isFinal(job.state)) : hasFailed || !call.hasStarted;
     check(isRight, () => `wrongly discarded: ${call.task.name}`);
     call.discard();

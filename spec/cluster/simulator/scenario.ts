@@ -79,8 +79,6 @@ export interface NodeSetup {
   readonly version: number;
   /** It runs other versions from bundles. */
   readonly allowsCode: boolean;
-  /** It runs release 0.4, which cannot host the actors of other nodes. */
-  readonly isOld?: boolean;
 }
 
 export interface MethodSetup {

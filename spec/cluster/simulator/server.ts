@@ -50,7 +50,7 @@ export class Server extends Pool<ServerCall> {
   lastClient = CLIENTS.length;
   /** The number of functions that have started here. */
   starts = 0;
-  /** When it last had a job, or a task of another node. */
+  /** When it last had a job or a task of another node, or waited for a worker to start. */
   busyAt = -Infinity;
 
   constructor(
@@ -107,7 +107,7 @@ export class Server extends Pool<ServerCall> {
 
   get #isBusy(): boolean {
     const { workers, ready, throttled } = this.state;
-    for (const { jobs } of workers.values()) if (jobs.size > 0) return true;
+    for (const { jobs, phase } of workers.values()) if (jobs.size > 0 || phase === "starting") return true;
     return this.queue.guests.size + throttled.size + this.state.actorJobs.size > 0 || ready.size > 1;
   }
 
@@ -235,12 +235,11 @@ export class Server extends Pool<ServerCall> {
     const known = leases.get(node)?.member;
     const isSame = known?.epoch === epoch && known.isActive === isActive && known.problem === problem;
     const { resources } = this.state.config;
-    const actors = node.setup.isOld ? undefined : this.state.actorShares;
-    const hostsActors = !node.setup.isOld;
+    const actors = this.state.actorShares;
     const member: Member =
       isSame && known.actors === actors
         ? known
-        : { id: node.id, name: node.id, epoch, isActive, workers, resources, problem, hostsActors, actors };
+        : { id: node.id, name: node.id, epoch, isActive, workers, resources, problem, actors };
     leases.set(node, { member, isRestarting, renewedAt: this.now });
   }
 

@@ -125,7 +125,6 @@ export class Task {
     const { defect, breakage, allowsCode } = node.setup;
     if (!this.fits(node) || breakage === "failsToStart") return false;
     if (node === this.home) return !this.lacksCode;
-    if (this.actor !== undefined && node.setup.isOld) return false;
     const hasCode = module !== "b" || version === this.version || (allowsCode && !this.lacksCode);
     return hasCode && defect === undefined && this.home.setup.defect === undefined && !this.parent?.job.call.file;
   }
@@ -216,7 +215,8 @@ export class Task {
     const isParkedOut = cluster.clock.now >= Math.max(cluster.troubledAt, this.submittedAt) + PARKED_TASK_TIMEOUT_MS;
     if (cause.kind === "node") return cause.message.includes("could not fetch") ? this.interruptedAt >= 0 : isParkedOut;
     // A timeout also ends the wait for a node that is silent or unavailable.
-    const isOverdue = cluster.clock.now >= cluster.troubledAt + timeoutMs;
+    const waitedFrom = cause.message.includes("to come back") ? this.submittedAt : cluster.troubledAt;
+    const isOverdue = cluster.clock.now >= Math.max(cluster.troubledAt, waitedFrom + timeoutMs);
     if (cause.kind === "cancelled") return isOverdue && (mayBeLost || !cause.message.includes("has not answered"));
     const { excused } = cluster;
     const isCandidate = (node: Node) => node === this.home || !(excused.has(node) || excused.has(this.home));

@@ -59,10 +59,8 @@ export class Traffic {
     check(isOnTime, () => `not backed off: ${node.id} resends ${ms} ms after failure ${failure.count}`);
   }
 
-  #checkOffer(stream: string, { lane, isOverflow, cpus, resources }: Offer, { queue }: Server): void {
+  #checkOffer(stream: string, { lane }: Offer, { queue }: Server): void {
     this.maxOffers = Math.max(this.maxOffers, queue.streams.posted.size + 1);
-    const isPlain = isOverflow === true && cpus === undefined && resources === undefined;
-    check(isPlain === (lane === ""), () => `release 0.3 would misread the group "${lane}"`);
     // A reader of this stream misses further offers while it holds one that is too large for it.
     const mayShare = this.#cluster.nodes.length > MAX_OFFERS + 1;
     check(mayShare || !stream.startsWith("resource"), () => `needlessly shared: the group "${lane}"`);

@@ -16,6 +16,7 @@ import { scaled } from "../../support/long.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { until } from "../../support/until.ts";
 import { Journal, linesOf, Plain } from "../../tasks/actor-classes.ts";
+import { Clerks, delegate } from "../../tasks/closing-tasks.ts";
 import { Counter } from "../../tasks/defined.ts";
 import { FAST_DEATH, failureOf, TestCluster, type TestNode } from "../cluster.ts";
 
@@ -57,6 +58,39 @@ describe.skipIf(withoutDirectory)("the name of an actor", () => {
     await (await Counter.lookup("raced"))[Symbol.asyncDispose]();
     await enter(winner % 2 === 0 ? b : a);
     await using _again = await Counter.create({ name: "raced" });
+  }, 60_000);
+
+  test("leads to an actor whose calls from another node are finished by a close, and by its disposal", async () => {
+    using folder = temporaryFolder("clerk");
+    const log = join(folder.path, "log");
+    await enter(a);
+    await Clerks.create({ name: "clerk" });
+    await Journal.create({ name: "unflushed", args: [join(folder.path, "journal"), "throws"] });
+    {
+      await using _pool = await Pool.connect("main", { directory: b.folder.path });
+      const clerk = await Clerks.lookup("clerk");
+      for (let i = 0; i < 5; i++) clerk.call.note(log);
+    }
+    expect(linesOf(log)).toEqual(["xxxxx"]);
+    await enter(b);
+    const clerk = await Clerks.lookup("clerk");
+    for (const ms of [1200, 0]) clerk.call.note(log, ms);
+    await clerk[Symbol.asyncDispose]();
+    expect(linesOf(log)).toEqual(["xxxxxxx"]);
+    await expect((await Journal.lookup("unflushed"))[Symbol.asyncDispose]()).rejects.toThrow("cannot flush");
+  }, 60_000);
+
+  test("leads to an actor whose calls by a task on another node, like its subtasks, are finished by a close", async () => {
+    using folder = temporaryFolder("clerk");
+    const log = join(folder.path, "log");
+    await enter(b);
+    await using _clerk = await Clerks.create({ name: "delegate" });
+    {
+      await using pool = await Pool.connect("main", { directory: a.folder.path });
+      const near = pool.store.parse(String(b.store.put(0, { pin: true })));
+      await pool.run(delegate.with({ near }), log, await Clerks.lookup("delegate"), 1000);
+    }
+    expect(linesOf(log)).toEqual(["xx"]);
   }, 60_000);
 
   test("gives all callers of getOrCreate one actor, which any node can call with limits and dispose of", async () => {

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../../scripts/paths.ts";
+import { DEFAULT_TIMEOUTS } from "../../../src/base/timeouts.ts";
 import {
   Actor,
   ActorDiedError,
@@ -14,9 +15,10 @@ import { ACTOR_STOP_GRACE_MS } from "../../../src/tasks/timeouts.ts";
 import { withoutDirectory } from "../../support/directory.ts";
 import { scaled } from "../../support/long.ts";
 import { temporaryFolder } from "../../support/program.ts";
-import { until } from "../../support/until.ts";
+import { FOREVER_MS, until } from "../../support/until.ts";
 import { linesOf } from "../../tasks/actor-classes.ts";
 import { flaky, gated, gradient, Model, step, train, trainGiven } from "../../tasks/actor-programs.ts";
+import { Clerks } from "../../tasks/closing-tasks.ts";
 import { FAST_DEATH, failureOf, reportOf, TestCluster, type TestNode } from "../cluster.ts";
 import { drainRequest, drainResult } from "../drain.ts";
 
@@ -49,7 +51,8 @@ describe.skipIf(withoutDirectory)("an actor on another node", () => {
   let cluster: TestCluster;
   let pool: ConnectedPool;
   beforeAll(async () => {
-    cluster = await startCluster([1, 1]);
+    // A disposal that waits for too much makes its test hang.
+    cluster = await startCluster([1, 1], { timeouts: { ...DEFAULT_TIMEOUTS, closeMs: FOREVER_MS } });
     pool = await connect(cluster.nodes[0]!);
   }, 60_000);
   afterAll(async () => {
@@ -81,6 +84,12 @@ describe.skipIf(withoutDirectory)("an actor on another node", () => {
     const near = pool.store.parse(cluster.nodes[2]!.store.put(new Uint8Array(100_000)).export());
     await using close = await Model.create({ args: [log], near });
     expect((await close.place()).node).toBe("n2");
+  }, 60_000);
+
+  test("does not wait for its own call when it disposes of itself", async () => {
+    const clerk = await Clerks.create(GPU);
+    await expect(clerk.resign(clerk)).rejects.toThrow("is gone");
+    await untilGone();
   }, 60_000);
 
   test("reports why it cannot be created, and leaves nothing behind", async () => {

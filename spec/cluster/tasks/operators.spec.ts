@@ -95,7 +95,14 @@ describe.skipIf(withoutDirectory)("in a cluster", () => {
     await using unnamed = await tasks.Counter.create();
     using _channel = Channel.open(home.store, "jobs");
     const [first, second] = (await reportOf(home)).actors.map(({ id }) => id);
-    const { code, out } = await plasmid(home, "drain");
+    const refused = await plasmid(home, "drain");
+    expect(refused).toMatchObject({ code: 1, err: expect.stringContaining("Pass --force") });
+    expect(await plasmid(home, "drain", "--json")).toMatchObject({
+      code: 1,
+      out: expect.stringContaining('"drained"'),
+    });
+    const { code, out } = await plasmid(home, "drain", "--force");
+    expect(out).toBe(refused.out);
     expect([code, ...out.replace(/^.*handed over\. /, "").split("\n")]).toEqual([
       0,
       "These cannot move, and will end when this node is switched off:",

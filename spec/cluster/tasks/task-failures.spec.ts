@@ -7,7 +7,6 @@ import { join } from "node:path";
 import { root } from "../../../scripts/paths.ts";
 import { DEFAULT_TIMEOUTS } from "../../../src/base/timeouts.ts";
 import { LinkClient } from "../../../src/cluster/link/link-client.ts";
-import { TaskPath } from "../../../src/cluster/tasks/task-messages.ts";
 import { ObjectLostError } from "../../../src/index.ts";
 import { type ConnectedPool, Pool, type TaskError, WorkerDiedError } from "../../../src/tasks/index.ts";
 import { withoutDirectory } from "../../support/directory.ts";
@@ -46,7 +45,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
 
   test("return their results to a third node", async () => {
     const near = pool.store.parse(String(second.store.put(new Uint8Array(100_000), { pin: true })));
-    const filled = tasks.fill.with({ near }).submit(50_000, 3);
+    using filled = tasks.fill.with({ near }).submit(50_000, 3);
     expect((await third.store.get(third.store.parse<Float64Array>(String(filled)))).length).toBe(50_000);
   }, 60_000);
 
@@ -119,22 +118,12 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
 
   test("run locally while the directory is down, or wait if they need another node", async () => {
     const near = pool.store.parse(String(second.store.put(0, { pin: true })));
-    const link = new LinkClient((await second.connection.nodes())[0]!.address, {
-      node: "00000000000000aa",
-      secret: SECRET,
-    });
     await cluster.directory.kill();
     for (const { server } of [first, second])
       await until(async () => (await (await server.fetch("/v1/cluster")).text()).includes('Available":false'));
     const needy = tasks.pidOf.with({ resources: { gpu: 1 } }).submit();
     expect(await pool.get(tasks.pidOf.with({ near }).submit())).toBe(await workerOf(first));
     expect(pool.store.contains(needy)).toBe(false);
-    // With these answers, a node of an earlier release keeps its tasks.
-    expect(await link.request("POST", TaskPath.IDLE, "load")).toEqual({ workers: 0, free: 0, idle: 0 });
-    const names = { module: tasks.pidOf.module, version: "", task: "pidOf", args: "", results: [""], needs: [] };
-    const flags = { code: false, each: false, stream: false, options: { idempotent: false, retries: 0 } };
-    const parts = [{ number: 1, ...names, ...flags }];
-    expect(await link.request("POST", TaskPath.RUN, { epoch: "a", parts })).toEqual(["lacking"]);
     await cluster.directory.start();
     expect(await pool.get(needy)).toBe(await workerOf(second));
   }, 60_000);

@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { ActorService } from "../../../src/cluster/tasks/actor-service.ts";
 import type { Guest } from "../../../src/cluster/tasks/state-machine/events.ts";
 import { Sequencer } from "../../../src/cluster/tasks/state-machine/sequencer.ts";
-import { OFFER_TTL_MS, PARKED_TASK_TIMEOUT_MS } from "../../../src/cluster/timeouts.ts";
+import { OFFER_POLL_MS, OFFER_TTL_MS, PARKED_TASK_TIMEOUT_MS } from "../../../src/cluster/timeouts.ts";
 import type { TaskCall } from "../../../src/tasks/protocol/task-call.ts";
 import { Job } from "../../../src/tasks/state-machine/job.ts";
 import { until } from "../../support/until.ts";
@@ -47,6 +47,85 @@ test("a job moves away from its arguments only after waiting as long as they wou
   expect([large!.node, small!.node]).toEqual([undefined, "other"]);
   net.run(200);
   expect(large!.node).toBe("other");
+});
+
+/** Delivers all messages while no time passes, so that no timer can fire. */
+function settle(net: Net): void {
+  const { now } = net;
+  for (let round = 0; round < 30; round++) {
+    net.run(1, 1);
+    net.now = now;
+  }
+}
+
+test("queued tasks fill all idle nodes without a timer, also slots that have just become free", () => {
+  const net = new Net(2, { slots: 2 }, { slots: 2 });
+  const third = net.join("third", { slots: 2 });
+  const running = () => net.nodes.map(({ running }) => running.length);
+  for (let i = 0; i < 2; i++) net.other.submit(undefined);
+  settle(net);
+  for (let i = 0; i < 5; i++) net.home.submit(undefined);
+  settle(net);
+  for (const job of net.other.running) net.other.end(job);
+  settle(net);
+  expect(running()).toEqual([2, 1, 2]);
+  third.finish(third.started[0]!);
+  settle(net);
+  for (let i = 0; i < 2; i++) net.home.submit(undefined);
+  settle(net);
+  expect(running()).toEqual([2, 2, 2]);
+});
+
+test("a bid that comes with a result gets the task that has waited for that result, before a younger one", () => {
+  const net = new Net(1);
+  for (let i = 0; i < 2; i++) net.home.submit(undefined);
+  const dependent = net.home.submit(undefined, {}, "module.ts", [1]);
+  const younger = net.home.submit(undefined);
+  settle(net);
+  net.other.finish(net.other.started[0]!);
+  net.run(1, 1);
+  expect(countOf(net.home, "collect")).toBe(1);
+  net.home.schedule({ type: "resolved", job: dependent, inputs: [], byteLimit: Infinity });
+  settle(net);
+  expect([dependent.node, younger.node]).toEqual(["other", undefined]);
+});
+
+test("a job that must wait for the time of a transfer requests a tick for that time", () => {
+  const net = new Net();
+  net.home.submit(undefined);
+  const job = net.home.submit(undefined, {}, "module.ts", [300_000]);
+  net.home.schedule({ type: "resolved", job, inputs: [], byteLimit: Infinity });
+  settle(net);
+  expect([job.node, net.home.state.tickAt]).toEqual([undefined, 3]);
+});
+
+test("an idle node that may take none of the surplus does not bid for it in a loop", () => {
+  const net = new Net();
+  const third = net.join("third", { slots: 1 });
+  for (let i = 0; i < 3; i++) net.home.submit(undefined);
+  net.home.emit({ type: "member", member: { ...net.other.member, isActive: false } });
+  third.submit(undefined);
+  settle(net);
+  const posts = countOf(net.home, "post");
+  settle(net);
+  expect([countOf(net.home, "post"), net.other.started]).toEqual([posts, []]);
+});
+
+test("prefetched tasks move to an idle node as soon as they turn out to be long", () => {
+  const net = new Net(1);
+  const [worker] = net.other.scheduler.workers.values();
+  const report = (ms: number) => net.other.schedule({ type: "reported", worker: worker!, count: 1, ms, rss: 0 });
+  // Tasks of 2 ms are prefetched, and the worker gets two at a time.
+  report(2);
+  net.home.submit(undefined);
+  for (let i = 0; i < 3; i++) net.home.submit("other");
+  settle(net);
+  const third = net.join("third", { slots: 1 });
+  net.run(2 * OFFER_POLL_MS);
+  expect([numbersOf(net.other), numbersOf(third)]).toEqual([[2, 3, 4], []]);
+  report(100);
+  net.run(4 * OFFER_POLL_MS, 1);
+  expect(numbersOf(third)).toEqual([4]);
 });
 
 test("jobs that wait for space move to an idle node, and their own node takes no others meanwhile", () => {
@@ -317,7 +396,7 @@ async function actorService() {
     host,
   } as never);
   const result = `plasmid:${"1".repeat(32)}@1`;
-  service.call("other", { epoch: "a", parts: [{ number: 1, actor: 1, method: "add", args: "", result }] });
+  service.call("other", { epoch: "a", parts: [{ number: 1, actor: 1, method: "add", args: "", result, caller: "1" }] });
   await until(() => seen.pop() === "call");
   return { service, seen, node, store: store as never };
 }

@@ -129,7 +129,13 @@ describe.skipIf(withoutDirectory)("tasks on another node", () => {
   }, 60_000);
 
   test.each([
-    ["another secret", "write another-secret-of-this-test\n", false, "its secret differs", /another secret/],
+    [
+      "another secret",
+      "write the-token-of-this-test\nnode another-secret-of-this-test\n",
+      false,
+      "its secret differs",
+      /another secret/,
+    ],
     ["an unreachable address", undefined, true, "cannot reach its address", /--advertise/],
   ])(
     "fail with the reason if their only node has %s, and only that node is not ready",

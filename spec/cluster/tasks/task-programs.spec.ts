@@ -82,6 +82,8 @@ describe.skipIf(withoutDirectory)("a client of a cluster", () => {
   });
 
   test("runs a task locally if its local arguments are larger than its remote ones", async () => {
+    // A worker reports a task after its result. Until then, another node may take the next one.
+    await until(async () => (await reportOf(home)).running === 0);
     const [pid] = await pool.get(
       tasks.where.with({ pool }).submit(elsewhere(new Float64Array(1000)), new Float64Array(100_000)),
     );
@@ -129,7 +131,7 @@ describe.skipIf(withoutDirectory)("a client of a cluster", () => {
     const gate = join(folder.path, "gate");
     const on = { pool, resources: { other: 1 } };
     const [result, queued] = ["running", "queued"].map(value => tasks.gatedAgain.with(on).submit(gate, value));
-    const last = tasks.patiently.with(on).submit(1);
+    using last = tasks.patiently.with(on).submit(1);
     // The other node pulls only the task that it has room for.
     await until(async () => (await reportOf(other)).running === 1);
     home.server.child.kill("SIGSTOP");

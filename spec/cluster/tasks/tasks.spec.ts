@@ -164,6 +164,15 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     expect(readFileSync(file, "utf8").split("\n").length).toBeLessThan(100);
   }, 60_000);
 
+  test("take a call's `returns` and a map's `args` to another node", async () => {
+    const near = pool.store.parse(String(second.store.put(0, { pin: true })));
+    for (const returns of [1, 3])
+      expect(await pool.get(tasks.countTo.with({ near, returns }).submit(returns))).toEqual(
+        [0, 1, 2].slice(0, returns),
+      );
+    expect(await pool.map(tasks.add.with({ near }), [1, 2], { args: [tasks.sleep.submit(50)] })).toEqual([51, 52]);
+  });
+
   test("leave no arguments in the stores of other nodes", async () => {
     const near = pool.store.parse(String(second.store.put(new Uint8Array(100_000), { pin: true })));
     // All of them together take twice the space of a store.

@@ -3,6 +3,7 @@ import { AbortedError, DirectoryUnavailableError, InvalidArgumentError, NameTake
 import { timeouts } from "../../base/timeouts.ts";
 import { now, sleep } from "../../runtime/time/clock.ts";
 import { checkObjectName } from "../../store/name.ts";
+import { OWN_RELEASE } from "../../tasks/protocol/release.ts";
 import { NAME_POLL_MS, SETTLING_RETRY_MS, SETTLING_TIMEOUT_MS } from "../timeouts.ts";
 import type { Connection } from "./connection.ts";
 import { Connector, type DirectoryAddress } from "./connector.ts";
@@ -10,14 +11,14 @@ import { actorField, Entries, type NameHistory, objectField, type PublishedName,
 import { Members, type MembershipEvent } from "./members.ts";
 import { type ClusterNode, checkNode, readNode } from "./node.ts";
 import { Publications } from "./publications.ts";
-import { type ContactEvent, Registration } from "./registration.ts";
-import { HOLDERS, LOOK_UP, PUBLISH } from "./scripts.ts";
+import { type ContactEvent, foreignNodeError, Registration } from "./registration.ts";
+import { HOLDERS, LOOK_UP, PUBLISH, RIVAL } from "./scripts.ts";
 
 /** Number of names whose last version a node remembers having read. */
 const MAX_READ_VERSIONS = 10_000;
 
 export interface DirectoryOptions extends DirectoryAddress {
-  /** Cluster name. All keys have the prefix `plasmid:NAME:`. */
+  /** Cluster name. All keys have the prefix `plasmid:NAME:SHARING:`, with this release's sharing number. */
   readonly cluster: string;
   /** This node's own record, as it is published in the directory. */
   readonly node: ClusterNode;
@@ -50,6 +51,19 @@ class SettlingError extends DirectoryUnavailableError {
   }
 }
 
+/** `root` is the same for all sharing numbers, so that one ACL rule covers them. @throws InvalidArgumentError */
+function prefixesOf(cluster: string): { root: string; prefix: string } {
+  if (!/^[\w.-]{1,64}$/.test(cluster)) {
+    throw new InvalidArgumentError(
+      `the name of the cluster, ${JSON.stringify(cluster)}, is not valid`,
+      {},
+      "Use letters, digits, dots and dashes.",
+    );
+  }
+  const root = `plasmid:${cluster}:`;
+  return { root, prefix: `${root}${OWN_RELEASE.sharing}:` };
+}
+
 /**
  * The cluster directory: a Redis or Valkey server that lists nodes, cluster-wide names and copies of objects. The nodes
  * can rebuild everything in it.
@@ -66,16 +80,9 @@ export class Directory {
   readonly #readVersions = new Map<string, number>();
 
   private constructor({ url, tls, resolve, cluster, node, onNameLost, onActorLost, ...options }: DirectoryOptions) {
-    if (!/^[\w.-]{1,64}$/.test(cluster)) {
-      throw new InvalidArgumentError(
-        `the name of the cluster, ${JSON.stringify(cluster)}, is not valid`,
-        {},
-        "Use letters, digits, dots and dashes.",
-      );
-    }
-    const prefix = `plasmid:${cluster}:`;
+    const { root, prefix } = prefixesOf(cluster);
     this.prefix = prefix;
-    this.#connector = new Connector({ url, tls, resolve }, prefix);
+    this.#connector = new Connector({ url, tls, resolve }, root);
     // Listeners run in a microtask, so that an error in one does not fail the renewal.
     this.#members = new Members(node.id, event => queueMicrotask(() => options.onMembership?.(event)));
     this.#entries = new Entries(options.names, options.history, field => {
@@ -94,9 +101,26 @@ export class Directory {
   }
 
   /**
+   * Checks, without writing anything, that no node with another sharing number keeps a node at `address` from joining.
+   *
+   * @throws (rejects) as `connect`
+   */
+  static async checkSharing(directory: DirectoryAddress, cluster: string, address: string): Promise<void> {
+    const { root, prefix } = prefixesOf(cluster);
+    const connection = await new Connector(directory, root).open();
+    try {
+      const rival = await connection.run(RIVAL, [`${prefix}nodes`], [prefix, "", "", "[]", address]);
+      if (rival !== null) throw foreignNodeError(...(rival as [number, string]));
+    } finally {
+      connection.close();
+    }
+  }
+
+  /**
    * Joins the cluster.
    *
-   * @throws (rejects) DirectoryUnavailableError with the cause, after 2 s if the server is silent; InvalidArgumentError.
+   * @throws (rejects) DirectoryUnavailableError with the cause, after 2 s if the server is silent; VersionError
+   * while nodes with another sharing number are live; InvalidArgumentError.
    */
   static async connect(options: DirectoryOptions): Promise<Directory> {
     const directory = new Directory(options);
@@ -123,6 +147,11 @@ export class Directory {
   /** Whether the directory is reachable and this node is registered in it. */
   get isAvailable(): boolean {
     return this.#registration.isAvailable;
+  }
+
+  /** See `Registration`. */
+  get foundEmpty(): boolean {
+    return this.#registration.foundEmpty;
   }
 
   /** Monotonic time since which the directory has been continuously reachable. */
@@ -176,18 +205,18 @@ export class Directory {
   }
 
   /** Updates this node's record. A change of `state` or `tasks` is published at once, others with a later renewal. */
-  update(changes: Partial<Omit<ClusterNode, "id" | "epoch" | "version">>): void {
+  update(changes: Partial<Omit<ClusterNode, "id" | "epoch" | "release">>): void {
     this.#registration.update(checkNode({ ...this.#registration.node, ...changes }));
   }
 
   /**
-   * Publishes a cluster-wide name. If several nodes race, exactly one wins.
+   * Publishes a cluster-wide name, and returns whether it is new. If several nodes race, exactly one wins.
    *
    * @throws (rejects) NameTakenError if the name is bound to another ref and `replace` is not set;
    * DirectoryUnavailableError.
    */
-  async publish(name: string, ref: string, { replace = false } = {}): Promise<void> {
-    await this.#bind(objectField(checkObjectName(name)), name, ref, replace);
+  async publish(name: string, ref: string, { replace = false } = {}): Promise<boolean> {
+    return await this.#bind(objectField(checkObjectName(name)), name, ref, replace);
   }
 
   /**
@@ -215,13 +244,18 @@ export class Directory {
     return this.#read(actorField(name));
   }
 
-  async #bind(field: string, name: string, value: string, replace: boolean): Promise<void> {
+  /** Returns whether the name is new. */
+  async #bind(field: string, name: string, value: string, replace: boolean): Promise<boolean> {
+    let isNew = false;
     await this.#entries.publish(field, value, async () => {
       const reply = await this.#settled(() => this.#registration.run(PUBLISH, [field, value, replace ? "1" : "0"]));
-      if (typeof reply === "number") return reply;
-      const [holder] = reply as [string, string];
-      throw new NameTakenError(`node ${holder} has published the name`, { object: JSON.stringify(name) });
+      const [version, holder] = reply as [number, string?];
+      if (version === 0)
+        throw new NameTakenError(`node ${holder} has published the name`, { object: JSON.stringify(name) });
+      isNew = holder === undefined;
+      return version;
     });
+    return isNew;
   }
 
   /** Removes a name, or returns false if this node has not published it. During an outage, the write is deferred. */

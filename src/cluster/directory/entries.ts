@@ -28,7 +28,7 @@ export interface NameHistory {
   readonly unsettled?: readonly string[];
 }
 
-/** Prefixes of name fields in a node's hash. They differ so that an object and an actor can share a name. */
+/** Prefixes of name fields. They differ so that an object and an actor can share a name. */
 const OBJECT = "name:";
 const ACTOR = "actor:";
 
@@ -106,7 +106,7 @@ export class Entries {
   async reconcile(send: Send, isNewServer: boolean): Promise<void> {
     for (const name of this.#names.keys()) this.#dirty.add(name);
     for (const id of this.#copies) this.#dirty.add(copyField(id));
-    this.repeatWithdrawals();
+    for (const name of this.#withdrawn.keys()) this.#dirty.add(name);
     let cursor = "0";
     do {
       const [next, listed] = (await send(LIST, [cursor])) as [string, string[]];
@@ -117,11 +117,6 @@ export class Entries {
       if (isNewServer) await this.#adopt(listed, send);
       cursor = next;
     } while (cursor !== "0");
-  }
-
-  /** Marks the remembered withdrawals for writing. */
-  repeatWithdrawals(): void {
-    for (const name of this.#withdrawn.keys()) this.#dirty.add(name);
   }
 
   async #adopt(fields: readonly string[], send: Send): Promise<void> {

@@ -17,13 +17,13 @@ export interface ClusterNode {
   readonly name: string;
   /** The URL of the node's server: `http://host:port` or `https://host:port`. */
   readonly address: string;
-  /** Version of the node-to-node protocol. */
-  readonly version: number;
+  /** The release of its server. Only for display. */
+  readonly release?: string | undefined;
   /** The size of the store in bytes. */
   readonly capacity: number;
   /** Bytes used by objects. */
   readonly used: number;
-  /** Whether the node is in service. Nodes of earlier releases are always "active". */
+  /** Whether the node is in service. */
   readonly state: NodeState;
   /** A digest of where the server runs. A node with another id in the same place has replaced this one. @internal */
   readonly place?: unknown;
@@ -35,12 +35,12 @@ export interface ClusterNode {
 
 /** Returns the name of the first invalid field, if any. */
 function invalidField(node: Partial<Record<keyof ClusterNode, unknown>>): keyof ClusterNode | undefined {
-  const { id, epoch, name, address, version, capacity, used, state } = node;
+  const { id, epoch, name, address, release, capacity, used, state } = node;
   if (typeof id !== "string" || !/^[0-9a-f]{16}$/.test(id)) return "id";
   if (typeof epoch !== "string" || !/^[\w-]{8,64}$/.test(epoch)) return "epoch";
   if (typeof name !== "string" || name.length > 255) return "name";
   if (typeof address !== "string" || !isOrigin(address)) return "address";
-  if (!isCount(version)) return "version";
+  if (release !== undefined && typeof release !== "string") return "release";
   if (!isCount(capacity)) return "capacity";
   if (!isCount(used)) return "used";
   if (!NODE_STATES.includes(state as NodeState)) return "state";
@@ -63,17 +63,17 @@ export function checkNode(node: ClusterNode): ClusterNode {
 
 /** Copies the known fields of a record. */
 function fieldsOf(node: ClusterNode): ClusterNode {
-  const { id, epoch, name, address, version, capacity, used, state, place, tasks, load } = node;
+  const { id, epoch, name, address, release, capacity, used, state, place, tasks, load } = node;
   const optional = { ...(place !== undefined && { place }), ...(tasks !== undefined && { tasks }) };
-  return { id, epoch, name, address, version, capacity, used, state, ...optional, ...(load !== undefined && { load }) };
+  return { id, epoch, name, address, release, capacity, used, state, ...optional, ...(load !== undefined && { load }) };
 }
 
 export function writeNode(node: ClusterNode): string {
   return JSON.stringify(fieldsOf(node));
 }
 
-/** Parses another node's record. Returns undefined if it is invalid, as one from a later version may be. */
+/** Parses another node's record. Returns undefined if it is invalid. */
 export function readNode(text: unknown): ClusterNode | undefined {
-  const node = attempt<ClusterNode>(() => ({ state: "active", ...JSON.parse(text as string) }));
+  const node = attempt<ClusterNode>(() => ({ ...JSON.parse(text as string) }));
   return node !== undefined && invalidField(node) === undefined ? fieldsOf(node) : undefined;
 }

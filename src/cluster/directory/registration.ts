@@ -1,6 +1,7 @@
 import { race } from "../../base/async/race.ts";
-import { DirectoryUnavailableError, NodeUnavailableError } from "../../base/errors.ts";
+import { DirectoryUnavailableError, NodeUnavailableError, VersionError } from "../../base/errors.ts";
 import { now, sleep } from "../../runtime/time/clock.ts";
+import { describeMismatch } from "../../tasks/protocol/release.ts";
 import {
   DIRECTORY_OUTAGE_MS,
   DIRECTORY_REPLY_TIMEOUT_MS,
@@ -16,8 +17,8 @@ import type { Connector } from "./connector.ts";
 import type { Entries, Send } from "./entries.ts";
 import type { Members } from "./members.ts";
 import { type ClusterNode, writeNode } from "./node.ts";
-import { type Head, originOf, type Report, readReport } from "./report.ts";
-import { ADD, BATCH, LEAVE, PURGE, REGISTER, RENEW, RESTORE } from "./scripts.ts";
+import { type Head, type Report, readReport } from "./report.ts";
+import { ADD, BATCH, LEAVE, PUBLISH, PURGE, REGISTER, RENEW, RESTORE } from "./scripts.ts";
 
 /** Limits the non-urgent record changes of the whole cluster per renewal interval, because every node reads each. */
 const ROUTINE_CHANGES = 10;
@@ -48,6 +49,16 @@ function evictionError(): DirectoryUnavailableError {
     "the directory loses this cluster's keys as soon as they are written",
     {},
     "If it is full, raise its maxmemory or set its maxmemory-policy to noeviction.",
+  );
+}
+
+/** The refusal to join, for the reply of `foreign_members` in foreign.lua. */
+export function foreignNodeError(sharing: number, record: string): VersionError {
+  const { name, address, release } = JSON.parse(record) as ClusterNode;
+  return new VersionError(
+    `cannot join the cluster: ${describeMismatch(`node ${name} at ${address}`, { sharing, release }, "this node")}`,
+    {},
+    "Stop all nodes of that release first, or choose another --cluster-name. A node that was killed counts as running until its --node-timeout has passed.",
   );
 }
 
@@ -90,9 +101,9 @@ export class Registration {
   #reliedOn = 0;
   readonly #clock = new ClusterClock();
   readonly #startedAt = Date.now();
-  /** Whether some nodes may still have to rewrite their names after data loss. */
-  #isRecovering = false;
   #isPurging = false;
+  /** Whether the directory was empty when this server joined, or just before. It may then lack nodes that are restarting. */
+  foundEmpty = false;
   /** Set, with the reason, once this node has left the cluster. */
   #closeReason: Error | undefined;
   /** Whether it has left through `close`, rather than by failing or being replaced. */
@@ -137,7 +148,7 @@ export class Registration {
     return this.#registered === undefined && this.#connection?.isOpen === true;
   }
 
-  /** Registers the node. @throws DirectoryUnavailableError */
+  /** Registers the node. @throws DirectoryUnavailableError, VersionError */
   async start(): Promise<void> {
     try {
       await this.#refresh();
@@ -228,8 +239,9 @@ export class Registration {
     const numbers = [Math.floor(now() - this.#steadySince), this.#clock.time, this.#version, this.#reliedOn, sequence];
     const own = [this.#prefix, this.node.id, fence, JSON.stringify(numbers)];
     const reply = await this.#connection!.run(script, [`${this.#prefix}nodes`], [...own, ...args], timeoutMs);
-    // A numeric reply is the directory's version after a write.
-    if (typeof reply === "number") this.#observe(reply, sequence);
+    // A numeric reply is the directory's version after a write. That of PUBLISH comes first, and is 0 without a write.
+    const version = script === PUBLISH && Array.isArray(reply) && reply[0] > 0 ? reply[0] : reply;
+    if (typeof version === "number") this.#observe(version, sequence);
     else if ((script === RESTORE || script === ADD) && reply !== "STALE") this.#observe(0, sequence);
     return reply;
   }
@@ -318,12 +330,11 @@ export class Registration {
     if (hasHeartbeat !== 1 || text === null) return false;
     const head: Head = JSON.parse(text as string);
     const { origin, changes, notices } = this.#head;
-    if (originOf(head) !== origin || head.changes !== changes || head.notices !== notices) return false;
+    if (head.origin !== origin || head.changes !== changes || head.notices !== notices) return false;
     // Redis can go back to older data without closing connections, for example behind a proxy.
     if (head.version < version || (head.version !== this.#idleVersion && (await this.#lacksCalls()))) return false;
     this.#idleVersion = head.version;
     this.#observe(head.version);
-    this.#finishRecovery(head);
     const canExpel = head.steady !== undefined && now() - this.#steadySince >= head.steady;
     return !head.new && !canExpel && ttl > head.due && ttl <= head.ttl;
   }
@@ -332,13 +343,6 @@ export class Registration {
     const reliedOn = this.#reliedOn;
     const recorded = await this.#connection!.command(["HGET", `${this.#prefix}node:${this.node.id}`, "sequence"]);
     return Number(recorded) < reliedOn;
-  }
-
-  /** Repeats the withdrawals once all nodes are back, because 0.3 nodes ignore them when they restore their names. */
-  #finishRecovery(head: Head): void {
-    if (!this.#isRecovering || head.new || head.awaited > 0) return;
-    this.#isRecovering = false;
-    this.#entries.repeatWithdrawals();
   }
 
   #recordToPublish(): string {
@@ -370,17 +374,15 @@ export class Registration {
     this.#members.clearLost();
     const report = readReport(reply);
     await this.#apply(report, sequence);
-    if (isComplete) this.#finishRecovery(report.head);
     return report;
   }
 
   /** `sequence` is the number of the call that returned the report. */
   async #apply(report: Report, sequence: number): Promise<void> {
     const { head, lost } = report;
-    const hasLostData = originOf(head) !== this.#head.origin;
+    const hasLostData = head.origin !== this.#head.origin;
     const hasNews = hasLostData || head.changes !== this.#head.changes || lost.length > 0;
-    this.#head = { origin: originOf(head), changes: head.changes, notices: head.notices };
-    this.#isRecovering ||= hasLostData;
+    this.#head = { origin: head.origin, changes: head.changes, notices: head.notices };
     this.#observe(head.version, hasNews ? sequence : 0);
     this.#clock.observe(report.time);
     this.#lostNames = lost.length;
@@ -409,10 +411,13 @@ export class Registration {
       throw this.#closeReason;
     }
     const [outcome, report] = reply as [string, unknown];
+    if (outcome === "FOREIGN") throw foreignNodeError(...(report as [number, string]));
     if (outcome === "EXPELLED") this.#onContact({ type: "expelled" });
     this.#published = { record, at: now() };
     this.#steadySince = now();
-    await this.#apply(readReport(report), sequence);
+    const first = readReport(report);
+    if (isFirst) this.foundEmpty = first.head.new;
+    await this.#apply(first, sequence);
     await this.#rewrite(isFirst);
     this.#repliedAt = now();
     this.#registered?.resolve();

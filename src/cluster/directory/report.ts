@@ -2,10 +2,8 @@ import { type ClusterNode, readNode } from "./node.ts";
 
 /** The fields of the directory's `head` that nodes read. See "The cluster directory" in docs/internals/format.md. */
 export interface Head {
-  /** Changes whenever the directory has lost its data. Missing until a node later than 0.3 has registered. */
-  readonly origin?: string;
-  /** What 0.3 nodes use instead of `origin`. It also changes when the directory may have lost data unnoticed. */
-  readonly generation: string;
+  /** Changes whenever the directory has lost its data. */
+  readonly origin: string;
   /** Rises with every change. A lower value with the same origin means that Redis has restarted from older data. */
   readonly version: number;
   /** Number of members that have yet to rewrite their names. */
@@ -24,8 +22,6 @@ export interface Head {
   /** Set if a suspect can be expelled by any node that has been in contact with the directory for this long. */
   readonly steady?: number;
 }
-
-export const originOf = (head: Head): string => head.origin ?? head.generation;
 
 /** A member of the cluster, or a notice that it is gone. */
 export interface MemberEntry {

@@ -1,17 +1,12 @@
 /** Assembles the scripts in `lua/`. The arguments that each one lists follow the four that `keys.lua` reads. */
 
 import { timeouts } from "../../base/timeouts.ts";
-import {
-  DIRECTORY_SETTLE_MS,
-  KEY_SPARE_MS,
-  KEY_UPKEEP_MS,
-  LEGACY_NODE_LIFE_MS,
-  MAX_CLOCK_LAG_MS,
-  SUSPECT_MS,
-} from "../timeouts.ts";
+import { OWN_RELEASE } from "../../tasks/protocol/release.ts";
+import { DIRECTORY_SETTLE_MS, KEY_SPARE_MS, KEY_UPKEEP_MS, MAX_CLOCK_LAG_MS, SUSPECT_MS } from "../timeouts.ts";
 import { TICKS_PER_MS } from "./cluster-clock.ts";
 import { Script } from "./connection.ts";
 import add from "./lua/add.lua" with { type: "text" };
+import foreign from "./lua/foreign.lua" with { type: "text" };
 import holders from "./lua/holders.lua" with { type: "text" };
 import keys from "./lua/keys.lua" with { type: "text" };
 import leave from "./lua/leave.lua" with { type: "text" };
@@ -26,6 +21,7 @@ import register from "./lua/register.lua" with { type: "text" };
 import remove from "./lua/remove.lua" with { type: "text" };
 import renew from "./lua/renew.lua" with { type: "text" };
 import restore from "./lua/restore.lua" with { type: "text" };
+import rival from "./lua/rival.lua" with { type: "text" };
 import sweep from "./lua/sweep.lua" with { type: "text" };
 
 /** Maximum fields per command. A script takes at most about 8,000 arguments, and blocks Redis while it runs. */
@@ -37,9 +33,9 @@ const CONSTANTS = {
   DIRECTORY_SETTLE_MS,
   KEY_SPARE_MS,
   KEY_UPKEEP_MS,
-  LEGACY_NODE_LIFE_MS,
   MAX_CLOCK_LAG_MS,
   RENEWAL_MS: timeouts.renewalMs,
+  SHARING: OWN_RELEASE.sharing,
   SUSPECT_MS,
   TICKS_PER_MS,
 };
@@ -47,7 +43,8 @@ const CONSTANTS = {
 const prelude = `local ${Object.keys(CONSTANTS)} = ${Object.values(CONSTANTS)}\n${keys}`;
 const script = (...sources: string[]) => new Script(prelude + sources.join(""));
 
-export const REGISTER = script(sweep, membership, register);
+export const REGISTER = script(sweep, membership, foreign, register);
+export const RIVAL = script(foreign, rival);
 export const RENEW = script(sweep, membership, renew);
 export const LEAVE = script(sweep, membership, leave);
 export const PUBLISH = script(names, publish);

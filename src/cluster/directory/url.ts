@@ -24,8 +24,6 @@ export interface Server extends Endpoint, Access {
 
 export interface DirectUrl {
   readonly server: Server;
-  /** Set if a part of the URL is ignored. */
-  readonly warning?: string;
 }
 
 export interface SentinelUrl {
@@ -52,8 +50,7 @@ const SENTINEL_ADVICE = `Write ${SENTINEL_URL_FORM}, and percent-encode password
  * @throws InvalidArgumentError
  */
 export function parseDirectoryUrl(url: string): DirectUrl | SentinelUrl {
-  // Released versions accept `redis:6379` for a host of that name.
-  const complete = url.trim().replace(/^redis:(?!\/)/, "redis://$&");
+  const complete = url.trim();
   const [, tls, unix, sentinel, authority = "", path = "", query = "", fragment] =
     URL_COMPONENTS.exec(complete) ?? invalid("is not a Redis URL");
   const credentials = authority.slice(0, authority.lastIndexOf("@") + 1);
@@ -64,12 +61,10 @@ export function parseDirectoryUrl(url: string): DirectUrl | SentinelUrl {
     isEncrypted: tls === "s",
     database: parseDatabase([...(databaseInPath ? [databaseInPath] : []), ...parameters.getAll("db")]),
   });
-  const unknown = describeUnknown(parameters, sentinel ? SENTINEL_PARAMETERS : ["db"], `${query}#${fragment}`);
-  if (sentinel) {
-    if (unknown) invalid(`has ${unknown}`, `Use only ${SENTINEL_PARAMETERS.join(", ")}, and percent-encode passwords.`);
-    return parseSentinelUrl(hosts, path, parameters, fragment, access);
-  }
-
+  const known = sentinel ? SENTINEL_PARAMETERS : ["db"];
+  const unknown = describeUnknown(parameters, known, `${query}#${fragment}`);
+  if (unknown) invalid(`has ${unknown}`, `Use only ${known.join(", ")}, and percent-encode passwords.`);
+  if (sentinel) return parseSentinelUrl(hosts, path, parameters, fragment, access);
   if (hosts.includes(",")) invalid("has several hosts", `For Sentinel, write ${SENTINEL_URL_FORM}.`);
   if (unix && (tls || path === "")) invalid("is not that of a Unix socket", "Write redis+unix:///PATH?db=DATABASE.");
   const server: Server = {
@@ -78,8 +73,7 @@ export function parseDirectoryUrl(url: string): DirectUrl | SentinelUrl {
     role: "primary",
     label: `the directory at ${displayAddress(complete, unix !== undefined)}`,
   };
-  // Released versions ignore the whole query, so an unknown parameter cannot be an error.
-  return { server, ...(unknown && { warning: `the directory's URL has ${unknown}; only db has an effect` }) };
+  return { server };
 }
 
 /** The primary's name starts the path or, as in Lettuce's URLs, is the fragment or `sentinelMasterId`. */

@@ -86,8 +86,7 @@ export class Adoption {
     const adopt = async ({ name, text }: { name: string; text: string }) => {
       const current = await names.lookUp(name);
       if (current !== undefined && !ObjectRef.parse(current).equals(ObjectRef.parse(text))) return;
-      await names.publish(store, name, text, current !== undefined);
-      await names.keep(store, name);
+      await names.publish(store, name, text, { replace: current !== undefined, keeps: true });
     };
     await Promise.all(checkNames(body).map(adopt));
   }
@@ -148,7 +147,7 @@ export class Adoption {
     if (pinMs === Number.POSITIVE_INFINITY) {
       if (!inspectorOf(store).objectInfo(ref)?.pinned.permanent) store.pin(ref);
     } else if (pinMs > nodeAccessOf(store).exports.timeLeft(ref)) {
-      nodeAccessOf(store).exports.pin(ref, { ttlMs: pinMs });
+      nodeAccessOf(store).exports.pin(ref, { ttl: pinMs });
     }
     return true;
   }
@@ -156,7 +155,7 @@ export class Adoption {
   /** Requests the objects, and waits for one of them. @throws (rejects) the reason why one cannot be fetched */
   async #untilArrived(refs: ObjectRef[], deadline: number): Promise<void> {
     const { messages: store } = this.#node;
-    const { ready } = await store.wait(refs, { count: 1, timeoutMs: Math.max(1, deadline - now()) });
+    const { ready } = await store.wait(refs, { count: 1, timeout: Math.max(1, deadline - now()) });
     // An object that was freed or lost also counts as ready. For those, another request throws.
     for (const ref of ready) if (!store.contains(ref)) nodeAccessOf(store).prefetch(ref);
   }

@@ -11,7 +11,7 @@ import {
   toRemoteRefList,
 } from "../../store/remote/remote-refs.ts";
 import type { NodeService } from "../node-service.ts";
-import { isOlderRelease, ObjectSearch } from "../objects/moves/object-search.ts";
+import { ObjectSearch } from "../objects/moves/object-search.ts";
 import { ClusterProtocolError } from "../objects/protocol-error.ts";
 import { Inventory, type Item } from "./inventory.ts";
 import { checkAdoptReply, checkSurvey, DrainPath, type Survey } from "./messages.ts";
@@ -75,7 +75,7 @@ export class HandOver implements Disposable {
    */
   async round(): Promise<string | undefined> {
     const { peers } = this.#node;
-    const { silent, older } = await this.#survey();
+    const silent = await this.#survey();
     const needs = [...this.#surveys.values()].map(({ needs }) => needs);
     const inventory = await Inventory.take(this.#node, needs);
     this.#signal.throwIfAborted();
@@ -83,11 +83,6 @@ export class HandOver implements Disposable {
     this.progress.localObjects = inventory.named.filter(
       key => !inventory.items.has(key) && !this.#placed.has(key),
     ).length;
-    const stuck = older.filter(peer => inventory.dependents.has(peer)).map(peer => peers.nameOf(peer));
-    if (stuck.length > 0)
-      throw new DrainFailure(
-        `${stuck.join(", ")} must be upgraded first: release 0.2 cannot follow the objects that it needs`,
-      );
     const targets = [...this.#surveys].flatMap(([node, { isDraining, epoch, spills, room }]) =>
       isDraining ? [] : [{ node, epoch, spills, room }],
     );
@@ -112,21 +107,21 @@ export class HandOver implements Disposable {
     this.#tokens.clear();
   }
 
-  // Returns the nodes that did not reply, and those that run an older release.
-  async #survey(): Promise<{ silent: string[]; older: string[] }> {
+  // Returns the nodes that did not reply.
+  async #survey(): Promise<string[]> {
     const peers = this.#node.peers.ids();
     const surveys = new Map<string, Survey>();
-    const [silent, older]: [string[], string[]] = [[], []];
+    const silent: string[] = [];
     const ask = async (peer: string) => {
       try {
         surveys.set(peer, checkSurvey(await this.#send(peer, DrainPath.SURVEY, peers)));
-      } catch (error) {
-        (isOlderRelease(error) ? older : silent).push(peer);
+      } catch {
+        silent.push(peer);
       }
     };
     await Promise.all(peers.map(ask));
     this.#surveys = surveys;
-    return { silent, older };
+    return silent;
   }
 
   // Returns the objects to hand over, including those whose new home has died, restarted, or begun to drain.

@@ -32,8 +32,6 @@ export class Inventory {
   readonly absent: RefId[] = [];
   /** Published names of objects on other nodes. */
   readonly foreignNames: { name: string; text: string }[] = [];
-  /** The nodes for which objects are pinned. */
-  readonly dependents = new Set<string>();
   /** Objects that must be handed over but are still to be created. */
   readonly unsealed = new Set<string>();
   /** Objects whose only pin is that of a local name. */
@@ -68,9 +66,7 @@ export class Inventory {
       if (structure?.kind === "channel" || structure?.kind === "counter") inventory.structureCount++;
       if (pins === 0 || structure !== undefined) continue;
       const ref = ObjectRef.parse(text);
-      const dependents = node.exported.neededBy(ref);
-      for (const peer of dependents) inventory.dependents.add(peer);
-      if (dependents.length > 0) inventory.addNeeded(ref);
+      if (node.exported.neededBy(ref).length > 0) inventory.addNeeded(ref);
       else if (pins > Number(pinned.byName)) inventory.#addLocal(ref);
       else if (!isKeeper(name)) inventory.named.push(refKey(ref));
     }

@@ -42,9 +42,7 @@ export function assign(
   if (homeless.length === 0) return plan;
   const what = `${homeless.length} object${homeless.length === 1 ? "" : "s"} (${formatBytes(bytesOf(homeless))})`;
   if (targets.length === 0)
-    throw new DrainFailure(
-      `no other node can take ${what}: add a node of release 0.3 or later that is not being drained`,
-    );
+    throw new DrainFailure(`no other node can take ${what}: add a node that is not being drained`);
   const reasons = [...(refusals.get(homeless[0]!.key)?.values() ?? [])];
   if (reasons.length > 0) throw new DrainFailure(`no other node takes ${what}: ${reasons.join("; ")}`);
   throw new DrainFailure(`the other nodes have no room for ${what}: add a node, resize a store, or free objects`);

@@ -2,7 +2,6 @@
 
 import type { Origin } from "../../object/ref.ts";
 import * as is from "../../rpc/schema.ts";
-import { isOlderRelease } from "../objects/moves/object-search.ts";
 import type { Peers } from "../objects/peers/peers.ts";
 import { validator } from "../objects/protocol-error.ts";
 import type { Refusal } from "./graph.ts";
@@ -66,7 +65,7 @@ export const checkIds = validator("a list of object ids", is.array(isId, 0, MAX_
 
 /** Asks a node to recompute lost objects. @throws (rejects) NodeUnavailableError, LinkError, ClusterProtocolError */
 export async function askToRecover(peers: Peers, peer: string, losses: readonly Loss[]): Promise<Answer[]> {
-  const reply = await orIfUnknown(peers.send(peer, RECOVER_PATH, losses), () => losses.map(() => null));
+  const reply = await peers.send(peer, RECOVER_PATH, losses);
   return validator("an answer per lost object", is.array(isAnswer, losses.length, losses.length))(reply);
 }
 
@@ -75,14 +74,9 @@ export async function askForUses(peers: Peers, peer: string, ids: readonly strin
   const uses = new Uint8Array(ids.length);
   for (let at = 0; at < ids.length; at += MAX_IDS) {
     const batch = ids.slice(at, at + MAX_IDS);
-    const reply = await orIfUnknown(peers.send(peer, REFERENCED_PATH, batch), () => new Uint8Array(batch.length));
+    const reply = await peers.send(peer, REFERENCED_PATH, batch);
     const isUses = is.where(is.instanceOf(Uint8Array), ({ length }) => length === batch.length);
     uses.set(validator("a use per object", isUses)(reply), at);
   }
   return uses;
-}
-
-// Nodes of earlier releases don't know these messages, so `fallback` is used as their reply.
-function orIfUnknown(reply: Promise<unknown>, fallback: () => unknown): Promise<unknown> {
-  return reply.catch(error => (isOlderRelease(error) ? fallback() : Promise.reject(error)));
 }

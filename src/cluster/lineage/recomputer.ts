@@ -202,7 +202,7 @@ export class Recomputer {
     const list = new Encoded({ inband, buffers, references: inputs });
     const gate = gateOf(store);
     const args = await gate.retry(store =>
-      valuesOf(store).writer.putWhenFits(list, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS, [OVERFLOWS]: true }),
+      valuesOf(store).writer.putWhenFits(list, { timeout: ARGUMENT_SPACE_TIMEOUT_MS, [OVERFLOWS]: true }),
     );
     const near = await gate.retry(store => this.#nearOf(store, recipe));
     const homes = new Map<ObjectRef, Origin>();

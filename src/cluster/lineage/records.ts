@@ -74,6 +74,11 @@ export class Records implements CallObserver {
     this.#isStopped = true;
     this.#timer.cancel();
     this.journal.close();
+    // The refs end with this process. A copy needs no pin, because its home waits for the next server.
+    gateOf(this.#deps.store).run(store => {
+      const own = this.#retained.values().filter(ref => refsOf(store).originOf(ref)?.isHere);
+      this.#deps.node.exported.pinForNextServer([...own]);
+    });
   }
 
   // The call is copied now, because its argument list may be spilled or freed by the time it ends.

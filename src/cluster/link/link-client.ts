@@ -11,12 +11,11 @@ import { now, startTimeout, timeoutSignal } from "../../runtime/time/clock.ts";
 import { LOGIN_REUSE_MS, PEER_REQUEST_TIMEOUT_MS, TUNNEL_CONNECT_TIMEOUT_MS, TUNNEL_RETRY_MS } from "../timeouts.ts";
 import {
   ANSWER_HEADER,
-  areCompatible,
   HELLO_PATH,
+  INTRODUCTION,
   type LinkIdentity,
   loginKey,
   newNonce,
-  PROTOCOL_VERSION,
   proveHello,
   proveWelcome,
   SIGNATURE_HEADER,
@@ -166,17 +165,13 @@ export class LinkClient implements Disposable {
 
   async #connect(login: ClientLogin): Promise<TunnelClient> {
     const { host } = this.#url;
-    let key = "";
-    const headers = () => {
-      const signed = this.#sign(login, "POST", TUNNEL_PATH, NO_BODY);
-      key = tunnelKey(login.key, signed.counter);
-      return { host, ...signed.headers };
-    };
+    const signed = this.#sign(login, "POST", TUNNEL_PATH, NO_BODY);
+    const headers = { host, ...signed.headers };
     const timeout = new AbortController();
     const timer = startTimeout(() => timeout.abort(), TUNNEL_CONNECT_TIMEOUT_MS);
     try {
       const connection = await connect({ path: TUNNEL_PATH, dial: () => this.#dial(), headers }, timeout.signal);
-      return new TunnelClient(connection, key, host);
+      return new TunnelClient(connection, tunnelKey(login.key, signed.counter), host);
     } finally {
       timer.cancel();
     }
@@ -261,10 +256,10 @@ export class LinkClient implements Disposable {
   }
 
   #hello(): Promise<ClientLogin> {
-    const { node, secret, peer, version = PROTOCOL_VERSION } = this.#options;
+    const { node, secret, peer } = this.#options;
     const signal = timeoutSignal(timeouts.loginMs);
     return this.#mapErrors(signal, undefined, async () => {
-      const hello = { version, node, nonce: newNonce() };
+      const hello = { ...INTRODUCTION, node, nonce: newNonce() };
       const body = encodeMessage({ ...hello, proof: proveHello(secret, hello) });
       const response = await this.#fetch("POST", HELLO_PATH, body, {}, signal);
       const answer = await readAll(response);
@@ -274,10 +269,6 @@ export class LinkClient implements Disposable {
       const welcome = decodeMessage(answer) as Welcome;
       if (!signaturesMatch(proveWelcome(secret, hello, welcome), welcome.proof))
         throw new NodeUnavailableError(`the server at ${host} does not have the secret of this cluster`);
-      if (!areCompatible(version, welcome.version))
-        throw new NodeUnavailableError(
-          `the node at ${host} speaks version ${welcome.version} of the protocol, not ${version}`,
-        );
       if (peer !== undefined && welcome.node !== peer)
         throw new NodeUnavailableError(`node ${welcome.node} is at ${host}, not node ${peer}`);
       const key = loginKey(secret, hello, welcome);

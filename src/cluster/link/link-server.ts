@@ -1,18 +1,20 @@
 import type { IncomingMessage } from "node:http";
 import { attempt } from "../../base/attempt.ts";
+import { VersionError } from "../../base/errors.ts";
 import { decodeMessage, encodeMessage } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
+import * as is from "../../rpc/schema.ts";
+import { canShareWith, describeMismatch } from "../../tasks/protocol/release.ts";
 import { type Login, Logins } from "./logins.ts";
 import {
   ANSWER_HEADER,
-  areCompatible,
-  type Hello,
+  INTRODUCTION,
   type LinkIdentity,
   loginKey,
   newNonce,
-  PROTOCOL_VERSION,
   proveHello,
   proveWelcome,
+  releaseOf,
   SIGNATURE_HEADER,
   signAnswer,
   signaturesMatch,
@@ -40,26 +42,28 @@ const refusal = (what: string) => new LinkError("ERR_PLASMID_LINK", what);
 /** Authenticates requests from other nodes. */
 export class LinkServer {
   readonly #identity: LinkIdentity;
-  readonly #logins: Logins;
+  readonly #logins = new Logins();
   /** Verified requests, whose replies can be signed. */
   readonly #accepted = new WeakMap<SignedRequest, Accepted>();
 
-  constructor(identity: LinkIdentity, logins = new Logins()) {
+  constructor(identity: LinkIdentity) {
     this.#identity = identity;
-    this.#logins = logins;
   }
 
-  /** Logs a node in. Takes the request body and returns the response body. @throws LinkError */
+  /** Logs a node in. Takes the request body and returns the response body. @throws LinkError, VersionError */
   hello(body: Uint8Array): Uint8Array {
-    const { node, secret, version = PROTOCOL_VERSION } = this.#identity;
-    const hello = readHello(body);
-    if (hello === undefined || !signaturesMatch(proveHello(secret, hello), hello.proof))
+    const { node, secret } = this.#identity;
+    const hello = attempt(() => decodeMessage(body));
+    if (!isHello(hello) || !signaturesMatch(proveHello(secret, hello), hello.proof))
       throw refusal("the node does not have the secret of this cluster");
-    if (!areCompatible(version, hello.version)) {
-      const both = `node ${node} speaks version ${version} of the protocol, and node ${hello.node} version ${hello.version}`;
-      throw new LinkError("ERR_PLASMID_LINK_VERSION", `${both}: upgrade the older one, one release at a time`);
-    }
-    const welcome = { version, node, nonce: newNonce(), session: newNonce() };
+    const other = releaseOf(hello);
+    if (!canShareWith(other))
+      throw new VersionError(
+        describeMismatch(`node ${hello.node}`, other, `node ${node}`),
+        {},
+        "Run one release on all nodes.",
+      );
+    const welcome = { ...INTRODUCTION, node, nonce: newNonce(), session: newNonce() };
     this.#logins.begin(welcome.session, hello.node, loginKey(secret, hello, welcome));
     return encodeMessage({ ...welcome, proof: proveWelcome(secret, hello, welcome) });
   }
@@ -112,10 +116,10 @@ export class LinkServer {
   }
 }
 
-function readHello(body: Uint8Array): Hello | undefined {
-  const hello = attempt(() => decodeMessage(body) as Partial<Hello> | null);
-  const { version, node, nonce, proof } = hello ?? {};
-  const isValid =
-    Number.isSafeInteger(version) && /^[0-9a-f]{16}$/.test(String(node)) && /^[0-9a-f]{32}$/.test(String(nonce));
-  return isValid ? { version: version!, node: String(node), nonce: String(nonce), proof: String(proof) } : undefined;
-}
+const isHello = is.object({
+  version: is.where(is.number, Number.isSafeInteger),
+  node: is.where(is.string, node => /^[0-9a-f]{16}$/.test(node)),
+  nonce: is.where(is.string, nonce => /^[0-9a-f]{32}$/.test(nonce)),
+  proof: is.string,
+  release: is.optional(is.string),
+});

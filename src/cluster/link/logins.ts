@@ -44,14 +44,14 @@ class LoginList {
     this.#timeoutMs = timeoutMs;
   }
 
-  find(id: string, nowMs: number): Login | undefined {
-    this.#removeExpired(nowMs);
+  find(id: string): Login | undefined {
+    this.#removeExpired();
     return this.#logins.get(id)?.login;
   }
 
-  use(login: Login, nowMs: number): void {
+  use(login: Login): void {
     this.#logins.delete(login.id);
-    this.#logins.set(login.id, { login, usedMs: nowMs });
+    this.#logins.set(login.id, { login, usedMs: now() });
     if (this.#logins.size > this.#limit) this.#logins.delete(this.#logins.keys().next().value!);
   }
 
@@ -59,9 +59,9 @@ class LoginList {
     this.#logins.delete(id);
   }
 
-  #removeExpired(nowMs: number): void {
+  #removeExpired(): void {
     for (const [id, { usedMs }] of this.#logins) {
-      if (nowMs - usedMs <= this.#timeoutMs) break;
+      if (now() - usedMs <= this.#timeoutMs) break;
       this.#logins.delete(id);
     }
   }
@@ -72,25 +72,18 @@ export class Logins {
   readonly #active = new LoginList(MAX_ACTIVE, LOGIN_IDLE_TIMEOUT_MS);
   /** Logins that have had no request yet. They are kept apart so that they cannot evict active ones. */
   readonly #new = new LoginList(MAX_NEW, FIRST_REQUEST_TIMEOUT_MS);
-  readonly #now: () => number;
-
-  /** `readClock` returns monotonic time in milliseconds. */
-  constructor(readClock = () => now()) {
-    this.#now = readClock;
-  }
 
   begin(id: string, node: string, key: string): void {
-    this.#new.use({ id, node, key, counters: new CounterWindow() }, this.#now());
+    this.#new.use({ id, node, key, counters: new CounterWindow() });
   }
 
   find(id: string): Login | undefined {
-    const now = this.#now();
-    return this.#active.find(id, now) ?? this.#new.find(id, now);
+    return this.#active.find(id) ?? this.#new.find(id);
   }
 
   /** Records that the login has had a valid request. */
   use(login: Login): void {
     this.#new.delete(login.id);
-    this.#active.use(login, this.#now());
+    this.#active.use(login);
   }
 }

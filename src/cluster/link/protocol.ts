@@ -1,8 +1,9 @@
 import { randomBytes, timingSafeEqual } from "node:crypto";
+import { OWN_RELEASE, type Release } from "../../tasks/protocol/release.ts";
 
-/** Nodes interoperate if their protocol versions differ by at most one. */
-export const PROTOCOL_VERSION = 1;
-/** The login path. Its message format is the same in all protocol versions. */
+/** A login's `version` is the sharing number plus this, because nodes of 0.8 send 1 and accept up to 2. */
+const VERSION_OFFSET = 2;
+/** The login path. Its message format is the same in all releases. */
 export const HELLO_PATH = "/v1/cluster/hello";
 /** The path that opens a tunnel: a persistent connection that carries signed frames. */
 export const TUNNEL_PATH = "/v1/cluster/channel";
@@ -17,13 +18,13 @@ export interface LinkIdentity {
   readonly node: string;
   /** The secret that all nodes of the cluster share. */
   readonly secret: string;
-  /** Default: PROTOCOL_VERSION. */
-  readonly version?: number | undefined;
 }
 
 /** A client's login message. */
 export interface Hello {
   readonly version: number;
+  /** Only for messages, and not signed. */
+  readonly release?: string | undefined;
   readonly node: string;
   readonly nonce: string;
   readonly proof: string;
@@ -62,8 +63,11 @@ export const loginKey = (secret: string, hello: Omit<Hello, "proof">, welcome: O
 /** The key that signs a tunnel's frames. It is unique to the tunnel. */
 export const tunnelKey = (key: string, counter: number) => sign(key, "channel", counter);
 
-/** Names the task queue of the nodes that share a secret and a version of the queue's protocol. */
-export const queueName = (secret: string, version: number) => sign(secret, "queue", version).slice(0, 12);
+/**
+ * Names the task queue of the nodes that share a secret. The name must not depend on the release, or an upgraded node
+ * would seem to have another secret.
+ */
+export const queueName = (secret: string) => sign(secret, "queue", 1).slice(0, 12);
 
 export const signOffer = (secret: string, stream: string, offer: string) => sign(secret, "offer", stream, offer);
 
@@ -82,4 +86,9 @@ export function signaturesMatch(known: string, given: unknown): boolean {
   return timingSafeEqual(Buffer.from(known), Buffer.from(given));
 }
 
-export const areCompatible = (one: number, other: number) => Math.abs(one - other) <= 1;
+/** The fields with which both sides of a login state their release. */
+export const INTRODUCTION = { version: OWN_RELEASE.sharing + VERSION_OFFSET, release: OWN_RELEASE.release } as const;
+
+export function releaseOf({ version, release }: Hello): Release {
+  return { sharing: Math.max(0, version - VERSION_OFFSET), release };
+}

@@ -19,7 +19,7 @@ export interface ServedTunnel {
 
 /** Accepts a tunnel and replies to its messages. Resolves when the connection has closed. */
 export function serveTunnel(response: ServerResponse, { key, stopping, answer }: ServedTunnel): Promise<void> {
-  const connection = accept(response, "application/octet-stream", stopping);
+  const connection = accept(response, stopping);
   const reader = new FrameReader(key);
   let last = 0;
   const reply = async (number: number, body: Uint8Array) => {

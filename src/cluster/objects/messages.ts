@@ -1,5 +1,6 @@
-/** Messages about objects between nodes. Every field is validated: a peer may be faulty or run another version. */
+/** Messages about objects between nodes. Every field is validated: a peer may be faulty. */
 
+import { formatOf } from "../../codec/wire/header.ts";
 import * as is from "../../rpc/schema.ts";
 import { refCount, remoteRefCount } from "../../store/remote/remote-refs.ts";
 import { ClusterProtocolError, validator } from "./protocol-error.ts";
@@ -27,7 +28,7 @@ export interface PayloadRequest {
   readonly slot: number;
   /** The object id, as 32 hexadecimal digits. */
   readonly id: string;
-  /** The message format. Copies of an object in different formats have different bytes. */
+  /** The message format. A store may hold a copy that was converted for a node of 0.2 or 0.3, and has other bytes. */
   readonly format: number;
   /** Offset to resume from, a multiple of CHUNK_BYTES. */
   readonly from: number;
@@ -39,8 +40,8 @@ const isSealed = is.object({
   inband: is.count,
   /** The lengths of the buffers. */
   buffers: is.array(is.count),
-  /** The format of the encoded value. Default: 1. */
-  format: is.optional(is.count),
+  /** The format of the encoded value. */
+  format: is.count,
   /** Set for the result of a call, which may overflow on any node. */
   isResult: is.optional(is.boolean),
   /** The refs that the value contains. */
@@ -90,18 +91,12 @@ const isReferencesRequest = is.object({
 });
 export const checkReferencesRequest = validator("an update of references", isReferencesRequest);
 
-/**
- * Validates `POST /v1/cluster/objects`, with which a peer asks for objects. `at` is the request's sequence number, and
- * `format` the latest message format that the peer can read: 1 if it is missing.
- */
-export const checkObjectsRequest = validator(
-  "a request for objects",
-  is.object({ refs: isRefList, at: is.count, format: is.optional(is.count) }),
-);
+/** Validates `POST /v1/cluster/objects`, with which a peer asks for objects. `at` is the request's sequence number. */
+export const checkObjectsRequest = validator("a request for objects", is.object({ refs: isRefList, at: is.count }));
 
 /**
  * Validates `POST /v1/cluster/freed` and `.../ready`, which list the sender's freed or newly sealed objects. The first
- * may also list, in `ended`, the versions of collections and their parts that are gone without having been freed.
+ * may also list, in `ended`, the containers and the parts of collections that are gone without having been freed.
  */
 export const checkRefsMessage = validator(
   "a list of refs",
@@ -135,6 +130,7 @@ export function unpackAnswers({ small, payload, objects }: PackedAnswers): Objec
       state: "sealed",
       inband,
       buffers: [],
+      format: formatOf(payload, at - inband, at),
       references: NO_REFERENCES,
       payload: payload.subarray(at - inband, at),
     };

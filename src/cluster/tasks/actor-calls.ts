@@ -1,3 +1,4 @@
+import { race } from "../../base/async/race.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { gateOf } from "../../store/access.ts";
 import { refKey } from "../../store/remote/remote-refs.ts";
@@ -9,9 +10,10 @@ import type { TaskDeps } from "./deps.ts";
 import { collectResults } from "./results.ts";
 import { type CallsOf, checkStates, type DoneCall, type SentActorCall, TaskPath } from "./task-messages.ts";
 
-interface Call extends Pick<MethodCall, "method" | "args" | "result" | "origin"> {
+interface Call extends Pick<MethodCall, "method" | "args" | "result" | "origin" | "owner"> {
   readonly number: number;
   readonly node: string;
+  readonly actor: number;
   readonly end: PromiseWithResolvers<void>;
   isSent: boolean;
   /** Number of times the call was cancelled. */
@@ -19,6 +21,8 @@ interface Call extends Pick<MethodCall, "method" | "args" | "result" | "origin">
   /** A cancellation still has to be sent: either the call itself was not sent yet, or the last attempt failed. */
   isCancelDue: boolean;
 }
+
+const isWanted = ({ cancels, origin }: Call): boolean => cancels === 0 && !origin?.isInterrupted();
 
 /** Calls the actors of other nodes. The calls go directly to the creating node, wherever that has placed the actor. */
 export class ActorCalls {
@@ -35,12 +39,25 @@ export class ActorCalls {
     this.#deps = deps;
   }
 
-  call(address: ActorAddress, { method, args, result, caller, needs, origin }: MethodCall): void {
+  call(address: ActorAddress, { method, args, result, caller, owner, needs, origin }: MethodCall): void {
     const [number, node, end] = [++this.#lastNumber, address.node!, Promise.withResolvers<void>()];
     // Format the refs before changing any state: this can time out on the store's lock, and the host then retries.
     const refs = { args: String(args), result: String(result), needs: needs?.map(String) };
     const sent = { number, actor: address.number, method, caller: String(caller), ...refs };
-    const call = { number, node, method, args, result, origin, end, isSent: false, cancels: 0, isCancelDue: false };
+    const call = {
+      number,
+      node,
+      actor: address.number,
+      method,
+      args,
+      result,
+      origin,
+      owner,
+      end,
+      isSent: false,
+      cancels: 0,
+      isCancelDue: false,
+    };
     this.#calls.set(number, call);
     this.#byResult.set(refKey(result), call);
     if (!this.#unsent.has(node)) queueMicrotask(() => void this.#send(node));
@@ -54,6 +71,17 @@ export class ActorCalls {
     call.cancels++;
     call.isCancelDue = true;
     this.#sendCancel(call);
+  }
+
+  /** The number of a client's unfinished calls that are still wanted. */
+  countOf(owner: number | undefined): number {
+    return this.#calls.values().reduce((count, call) => count + Number(call.owner === owner && isWanted(call)), 0);
+  }
+
+  /** Resolves when the calls of an actor that are still wanted have ended, or after `timeoutMs`. */
+  async finishAll({ number, node }: ActorAddress, timeoutMs: number): Promise<void> {
+    const calls = this.#calls.values().filter(call => call.node === node && call.actor === number && isWanted(call));
+    await race(Promise.all(calls.map(({ end }) => end.promise)), { timeoutMs });
   }
 
   /** Resolves when the call that produces `result` finishes. Undefined if there is no such call. */

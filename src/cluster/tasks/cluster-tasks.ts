@@ -5,12 +5,11 @@ import type { Handlers } from "../../rpc/dispatch.ts";
 import { now, sleep, startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import { gateOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import type { FoundActor } from "../../tasks/client/actor.ts";
 import { resumeStream } from "../../tasks/client/stream.ts";
-import { relativeHashOf } from "../../tasks/code/version.ts";
 import type { EndingActor } from "../../tasks/host/actors.ts";
 import type { Placement } from "../../tasks/host/task-host.ts";
-import type { ActorAddress } from "../../tasks/protocol/messages.ts";
+import { TaskError } from "../../tasks/protocol/errors.ts";
+import type { ActorAddress, FoundActor } from "../../tasks/protocol/messages.ts";
 import type { ActorCommand, TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";
 import {
@@ -30,14 +29,7 @@ import { ModuleBundles } from "./module-bundles.ts";
 import { HeldResults } from "./results.ts";
 import { isQuiet } from "./state-machine/machine.ts";
 import { awaitedBy, remoteBlockersOf } from "./state-machine/routing.ts";
-import {
-  ASK_DETAILS,
-  type BundleReply,
-  checkDisplaced,
-  checkFoundActors,
-  TaskPath,
-  type TaskRequests,
-} from "./task-messages.ts";
+import { type BundleReply, checkDisplaced, checkFoundActor, TaskPath, type TaskRequests } from "./task-messages.ts";
 import { type CommonPath, codeOfNode, type TaskNode } from "./task-node.ts";
 import { TaskQueue } from "./task-queue.ts";
 
@@ -209,9 +201,8 @@ export class ClusterTasks implements Placement {
 
   async #findActorOn(node: string, name: string): Promise<FoundActor | undefined> {
     if (node === this.#deps.node.number) return this.#deps.host.findOwnActor(name);
-    const [found] = checkFoundActors(await this.#deps.peers.send(node, TaskPath.FIND_ACTOR, [name, ASK_DETAILS]));
-    if (found === undefined) return undefined;
-    return { ...(typeof found === "number" ? { number: found } : found), node, store: this.#deps.store.name };
+    const found = checkFoundActor(await this.#deps.peers.send(node, TaskPath.FIND_ACTOR, name));
+    return found === null ? undefined : { ...found, node, store: this.#deps.store.name };
   }
 
   reserveName(name: string): Promise<boolean> {
@@ -226,8 +217,23 @@ export class ClusterTasks implements Placement {
     this.#queue.emit({ type: "command", job, body });
   }
 
-  async endActor({ number, node }: ActorAddress): Promise<void> {
-    await this.#deps.peers.send(node!, TaskPath.END_ACTOR, [number], { timeoutMs: END_ACTOR_TIMEOUT_MS });
+  async countCalls(client: number, max: number): Promise<number> {
+    const dialogs = this.#queue.state.dialogs.values().filter(({ servedClients }) => servedClients.has(client));
+    // The calls of a node that does not answer are lost with it.
+    const ask = (node: string) =>
+      this.#deps.peers.send(node, TaskPath.COUNT_CALLS, { client, max }).then(Number, () => 0);
+    return (await Promise.all(dialogs.map(({ node }) => ask(node)))).reduce((sum, count) => sum + count, 0);
+  }
+
+  async endActor({ number, node }: ActorAddress, limitMs: number | undefined): Promise<number> {
+    const start = now();
+    // The request would overtake calls that are on their way, or whose arguments are.
+    if (limitMs !== undefined) await this.actorCalls.finishAll({ number, node }, limitMs);
+    const waitMs = limitMs && Math.max(0, Math.ceil(start + limitMs - now()));
+    const timeoutMs = END_ACTOR_TIMEOUT_MS + (waitMs ?? 0);
+    const reply = await this.#deps.peers.send(node!, TaskPath.END_ACTOR, { number, waitMs }, { timeoutMs });
+    if (typeof reply === "number") return reply;
+    throw new TaskError(String(reply), { task: "actor", pid: 0, node: this.nameOf(node!) });
   }
 
   neededBy(ref: ObjectRef): string[] {
@@ -261,12 +267,12 @@ export class ClusterTasks implements Placement {
     [TaskPath.STATES]: (calls, peer) => this.#actorService.states(peer, calls),
     [TaskPath.CANCEL]: (calls, peer, store) => this.#actorService.cancel(store, peer, calls),
     [TaskPath.RESUME]: ({ gate, goesOn }, _, store) => resumeStream(store, ObjectRef.parse(gate), goesOn),
-    [TaskPath.FIND_ACTOR]: names => {
-      const found = names.flatMap(name => this.#deps.host.findOwnActor(name) ?? []);
-      return names[1] === ASK_DETAILS ? found : found.map(({ number }) => number);
-    },
+    [TaskPath.FIND_ACTOR]: name => this.#deps.host.findOwnActor(name),
     [TaskPath.CALL_ACTOR]: (calls, peer) => this.#actorService.call(peer, calls),
-    [TaskPath.END_ACTOR]: ids => Promise.all(ids.map(number => this.#deps.host.endActor({ number }))).then(() => null),
+    [TaskPath.COUNT_CALLS]: ({ client, max }, peer) =>
+      this.#queue.guests.countCalls(this.#queue.state.dialogs.get(peer)?.clients.get(client), max),
+    [TaskPath.END_ACTOR]: ({ number, waitMs }) =>
+      this.#deps.host.disposeActor({ number }, waitMs).catch((error: Error) => error.message),
     [TaskPath.DISPLACED]: (_, peer) => {
       const { actors, actorRegistry } = this.#deps.host;
       const wasThere = (id: string) => actorRegistry.withId(id)!.endedActor.node === this.nameOf(peer);
@@ -278,10 +284,9 @@ export class ClusterTasks implements Placement {
 
   async #bundleOf(module: string, version: string): Promise<BundleReply> {
     try {
-      const own = this.#deps.code.admit(module).version;
-      // Release 0.3 compares only the hash of relative imports.
-      const wanted = relativeHashOf(own) === version ? own : version;
-      return { isBuilt: true, text: await this.#bundles.bundleOf(module, wanted) };
+      // This throws unless the module is under --modules.
+      this.#deps.code.admit(module);
+      return { isBuilt: true, text: await this.#bundles.bundleOf(module, version) };
     } catch (error) {
       this.#deps.log("sending a module to another node failed", error);
       return { isBuilt: false, text: (error as Error).message };

@@ -1,5 +1,4 @@
 import type { LocalCode } from "../../tasks/code/served-code.ts";
-import { relativeHashOf } from "../../tasks/code/version.ts";
 import type { TaskDeps } from "./deps.ts";
 import { type BundleFile, type ModuleBundles, packageDirectoryOf } from "./module-bundles.ts";
 import { checkBundleReply, type SentCall, TaskPath } from "./task-messages.ts";
@@ -19,7 +18,7 @@ export interface CodeSource {
   readonly bundle?: BundleFile;
 }
 
-type Wanted = Pick<SentCall, "module" | "version" | "fullVersion">;
+type Wanted = Pick<SentCall, "module" | "version">;
 
 /** Finds the code for the tasks of other nodes, and reports what is missing. */
 export class GuestCode {
@@ -39,7 +38,7 @@ export class GuestCode {
   /** @throws Refusal */
   sourceOf(owner: string, sent: SentCall): CodeSource {
     const last = this.#checked?.sent;
-    if (last?.module !== sent.module || versionOf(last) !== versionOf(sent) || last.code !== sent.code) {
+    if (last?.module !== sent.module || last.version !== sent.version || last.code !== sent.code) {
       this.#checked = { sent, outcome: this.#search(owner, sent) };
       queueMicrotask(() => (this.#checked = undefined));
     }
@@ -68,12 +67,12 @@ export class GuestCode {
     return this.#refuse(owner, sent, "it lacks this version of the code, and was started without --allow-code");
   }
 
-  #find({ module, version, fullVersion }: Wanted): LocalCode | undefined {
-    return this.#deps.code.find(module, fullVersion ?? version, fullVersion === undefined ? relativeHashOf : undefined);
+  #find({ module, version }: Wanted): LocalCode | undefined {
+    return this.#deps.code.find(module, version);
   }
 
   #fetchBundle(owner: string, sent: SentCall): BundleFile {
-    const [module, version] = [sent.module, versionOf(sent)];
+    const { module, version } = sent;
     const fetch = async () => {
       const reply = await this.#deps.peers.send(owner, TaskPath.BUNDLE, { module, version });
       const { isBuilt, text } = checkBundleReply(reply);
@@ -88,17 +87,17 @@ export class GuestCode {
   }
 
   #refuse(owner: string, sent: SentCall, why: string): Refusal {
-    const { module, version, fullVersion, code, isExact } = sent;
+    const { module, version, code, isExact } = sent;
     const peer = `node ${this.#deps.peers.nameOf(owner)}`;
     const hasOther = !code && !this.#deps.code.rules.candidatesFor(module).next().done;
     const reason = code ? "needs --allow-code" : hasOther ? `differs from ${peer}` : "missing";
     // An exact version may be an old one that a recomputation needs. Lacking that is normal, so it is not announced.
     if (!isExact) {
       this.#missing.delete(module);
-      this.#missing.set(module, { module, version, fullVersion, owner, reason });
+      this.#missing.set(module, { module, version, owner, reason });
       if (this.#missing.size > MAX_ANNOUNCED) this.#missing.delete(this.#missing.keys().next().value!);
     }
-    const key = `${module} ${versionOf(sent)}`;
+    const key = `${module} ${version}`;
     if (!this.#logged.has(key)) {
       if (this.#logged.add(key).size > MAX_LOGGED) this.#logged.delete(this.#logged.values().next().value!);
       this.#deps.log(
@@ -108,8 +107,4 @@ export class GuestCode {
     }
     return new Refusal(why);
   }
-}
-
-function versionOf({ version, fullVersion }: Wanted): string {
-  return fullVersion ?? version;
 }

@@ -1,3 +1,4 @@
+import { attempt } from "../../base/attempt.ts";
 import { NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
@@ -10,10 +11,10 @@ import { withoutValues } from "../../tasks/client/stream.ts";
 import type { EndingActor } from "../../tasks/host/actors.ts";
 import { freeArguments, isPending } from "../../tasks/protocol/arguments.ts";
 import { withoutFingerprints } from "../../tasks/protocol/definitions.ts";
-import { receivedOptions } from "../../tasks/protocol/messages.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import { isFinal, type Job } from "../../tasks/state-machine/job.ts";
 import { ARGUMENT_SPACE_TIMEOUT_MS } from "../../tasks/timeouts.ts";
+import { INLINE_BYTES } from "../objects/messages.ts";
 import { DETACHED_RESULT_HOLD_MS } from "../timeouts.ts";
 import type { TaskDeps } from "./deps.ts";
 import { GuestActor } from "./guest-actor.ts";
@@ -80,6 +81,18 @@ export class Guests {
     this.stoppedActors.add({ owner, actor, at: now() });
   }
 
+  /** See `ClusterQueue.onFetchError`. */
+  onFetchError({ call }: Job, error: unknown): void {
+    const guest = this.#byCall.get(call)?.guest;
+    if (guest !== undefined && isCutOff(error)) this.#reject(guest, error);
+  }
+
+  /** See `TaskHost.countCalls`. */
+  countCalls(client: GuestClient | undefined, max: number): number | Promise<number> {
+    const owner = client && this.#clients.get(client);
+    return owner === undefined ? 0 : this.#deps.host.countCalls(owner, max);
+  }
+
   disconnect(client: GuestClient): void {
     const owner = this.#clients.get(client);
     this.#clients.delete(client);
@@ -114,6 +127,9 @@ export class Guests {
     } else if (typeof sent.args !== "string" && writeInline(store, args, sent.args) && bundle === undefined) {
       this.#emit({ type: "prepared", guest });
     } else {
+      // Small arguments are requested with their list, and others once the scheduler has admitted their bytes. If one
+      // is gone, the worker reports that.
+      if (areSmall(sent.sizes)) for (const need of needs ?? []) attempt(() => nodeAccessOf(store).prefetch(need));
       holdings.wait = new AbortController();
       Promise.all([this.#awaitList(args, sent, holdings.wait.signal), bundle?.arrived])
         .then(
@@ -126,8 +142,7 @@ export class Guests {
 
   #hold(store: Store, guest: Guest, sent: SentCall, needs: ObjectRef[] | undefined, source: CodeSource): Holdings {
     const { local, bundle } = source;
-    const { module, task, code, each, stream, sizes } = sent;
-    const options = receivedOptions(sent.options);
+    const { module, task, code, each, stream, sizes, options } = sent;
     const { priority, usedRetries } = guest.grant;
     const results = sent.results.map(words => promiseResult(store, refAt(words)));
     const actor = sent.actor && new GuestActor(this.#deps, guest, sent.actor, this.#report.bind(this, guest));
@@ -160,7 +175,7 @@ export class Guests {
     if (typeof sent.args !== "string") {
       if (!isPending(store, args)) return;
       const layout = { inband: sent.args.length, buffers: [], references: [] };
-      const options = { signal, timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS, [OVERFLOWS]: true };
+      const options = { signal, timeout: ARGUMENT_SPACE_TIMEOUT_MS, [OVERFLOWS]: true };
       const object = await gate.retry(store => nodeAccessOf(store).receive(args, layout, options), { signal });
       object.fill(sent.args);
       await gate.retry(() => object.seal());
@@ -214,10 +229,6 @@ export class Guests {
       this.#deps.host.clients.add({
         send: message => "printed" in message && this.#emit({ type: "printed", client, lines: message }),
         onEnd: job => this.#onEnd(job),
-        onFetchError: ({ call }, error) => {
-          const guest = this.#byCall.get(call)?.guest;
-          if (guest !== undefined && isCutOff(error)) this.#reject(guest, error);
-        },
       }),
     );
   }
@@ -268,6 +279,11 @@ export class Guests {
     if (typeof (guest.grant.call as SentCall).args !== "string") freeArguments(this.#deps.store, call.args);
     this.#deps.host.release(call.args);
   }
+}
+
+// A size of 0 is unknown.
+function areSmall(sizes: readonly number[] | undefined): boolean {
+  return sizes !== undefined && !sizes.includes(0) && sizes.reduce((sum, bytes) => sum + bytes, 0) <= INLINE_BYTES;
 }
 
 function isCutOff(error: unknown): boolean {

@@ -21,14 +21,14 @@ export function bestNodeFor(call: TaskCall, store: Store, node: NodeService): st
   const own = node.number;
   const { needs = [], near } = call;
   // An object counts as local if this node has a copy.
-  const homeOf = (ref: ObjectRef) => (bytesHere(store, ref) > 0 ? own : (refsOf(store).originOf(ref)?.node ?? own));
-  const nearHome = near && homeOf(near);
+  const homeOf = (ref: ObjectRef, bytes: number) => (bytes > 0 ? own : (refsOf(store).originOf(ref)?.node ?? own));
+  const nearHome = near && homeOf(near, bytesHere(store, near));
   if (needs.length === 0 && nearHome !== undefined) return nearHome;
   const sizes = needs.map(ref => bytesHere(store, ref));
   call.sizes = sizes;
   const listBytes = bytesHere(store, call.args);
   let best = { node: own, bytes: sizes.reduce(sum, listBytes > SHORT_LIST_BYTES ? listBytes : 0) };
-  const elsewhere = Map.groupBy(needs.keys(), i => homeOf(needs[i]!));
+  const elsewhere = Map.groupBy(needs.keys(), i => homeOf(needs[i]!, sizes[i]!));
   elsewhere.delete(own);
   const queries = [...elsewhere].map(async ([other, indexes]) => {
     const texts = indexes.map(i => String(needs[i]));

@@ -18,8 +18,8 @@ import { graphOf } from "../../tasks/code/version.ts";
 /** This package's import name. Bundles leave it out, so that their tasks register with the worker's own copy. */
 const PACKAGE = "plasmid-store";
 
-/** Captures the pid of the owner, and its pid namespace, which older servers omit. */
-const BUNDLE_DIRECTORY = /^plasmid-modules-(\d+)(?:\.(\d+))?-/;
+/** Captures the pid of the owner and its pid namespace. */
+const BUNDLE_DIRECTORY = /^plasmid-modules-(\d+)\.(\d+)-/;
 
 const SOURCE_MAP = "//# sourceMappingURL=data:application/json;base64,";
 
@@ -96,7 +96,7 @@ export class ModuleBundles {
 /** Removes bundle directories left behind by killed servers. A server in another pid namespace may be alive. */
 function removeStaleDirectories(ownNamespace: string): void {
   for (const name of readdirSync(tmpdir())) {
-    const [, pid, pidNamespace = ownNamespace] = BUNDLE_DIRECTORY.exec(name) ?? [];
+    const [, pid, pidNamespace] = BUNDLE_DIRECTORY.exec(name) ?? [];
     if (pid === undefined || pidNamespace !== ownNamespace) continue;
     const owner = procDirectory({ pid: Number(pid) });
     if (owner !== undefined && !existsSync(owner)) rmSync(join(tmpdir(), name), { recursive: true, force: true });

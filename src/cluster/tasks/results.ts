@@ -1,7 +1,5 @@
 /** The results of calls that run on one node for another. */
 
-import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
-import { formatOf } from "../../codec/wire/header.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { now, sleep, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { type GatedStore, nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
@@ -18,14 +16,10 @@ const INLINE_BYTES = 4096;
 const scratch = new Uint8Array(INLINE_BYTES);
 const LENGTH = new Int32Array(1);
 
-/**
- * Returns an object's encoded value if it has at most `INLINE_BYTES - usedBytes`, and neither buffers nor refs. A value
- * in format 3 must be fetched, which converts it for a node of 0.3.
- */
+/** Returns an object's encoded value if it has at most `INLINE_BYTES - usedBytes`, and neither buffers nor refs. */
 export function readInline(store: GatedStore, ref: ObjectRef, usedBytes = 0): Uint8Array | undefined {
   const length = nodeAccessOf(store).copy(ref, scratch, usedBytes);
-  if (length < 0 || formatOf(scratch, usedBytes, usedBytes + length) === ENVELOPE_FORMAT) return undefined;
-  return scratch.slice(usedBytes, usedBytes + length);
+  return length < 0 ? undefined : scratch.slice(usedBytes, usedBytes + length);
 }
 
 /** Fulfils a pending object with what `readInline` returned. Returns false if it cannot, as in a full store. */

@@ -27,7 +27,7 @@ export const TaskPath = {
   BYTES: "/v1/cluster/tasks/bytes",
   /** Resumes or stops a generator task that is paused on the receiver. */
   RESUME: "/v1/cluster/tasks/gate",
-  /** Looks up a named actor on the receiver. The reply lists its number or, after `ASK_DETAILS`, its description. */
+  /** Looks up a named actor on the receiver. The reply is null if it has none. */
   FIND_ACTOR: "/v1/cluster/tasks/find-actor",
   CALL_ACTOR: "/v1/cluster/tasks/call-actor",
   /** Reports the result slots of actor calls. */
@@ -36,19 +36,14 @@ export const TaskPath = {
   STATES: "/v1/cluster/tasks/states",
   /** Cancels actor calls. Each is listed once for each time it was cancelled, which makes the message safe to resend. */
   CANCEL: "/v1/cluster/tasks/cancel",
+  /** Counts the unfinished calls that the tasks and actors of a client of the sender have made on the receiver. */
+  COUNT_CALLS: "/v1/cluster/tasks/count-calls",
   END_ACTOR: "/v1/cluster/tasks/end-actor",
   /** Asks whether the receiver still uses any of these objects. References from evictable objects don't count. */
   KEEP: "/v1/cluster/tasks/keep",
-  /** Asks for the actors that last ran on the sender, and do not run now. Release 0.5 does not know it. */
+  /** Asks for the actors that last ran on the sender, and do not run now. */
   DISPLACED: "/v1/cluster/tasks/displaced",
-  // Only earlier releases send these, to push tasks.
-  IDLE: "/v1/cluster/tasks/idle",
-  RUN: "/v1/cluster/tasks/run",
-  ENDED: "/v1/cluster/tasks/ended",
 } as const;
-
-/** Follows the name in a `FIND_ACTOR` request. An older server takes it for a second name, which no actor has. */
-export const ASK_DETAILS = "\0details";
 
 const isStrings = is.array(is.string);
 const isNumbers = is.array(is.count);
@@ -58,10 +53,7 @@ const isBytes = is.instanceOf<Uint8Array>(Uint8Array);
 export type SentCall = is.Shape<typeof isSentCall>;
 const isSentCall = is.object({
   module: is.string,
-  /** For 0.3 nodes: `relativeHashOf(fullVersion)`. With `isExact`, the full version, so that they refuse the call. */
   version: is.string,
-  /** Release 0.3 does not send these. */
-  fullVersion: is.optional(is.string),
   isExact: is.optional(is.boolean),
   task: is.string,
   code: is.boolean,
@@ -74,7 +66,6 @@ const isSentCall = is.object({
   needs: is.optional(isStrings),
   sizes: is.optional(isNumbers),
   options: isJobOptions,
-  /** Only nodes with `hostsActors` are granted such a job. */
   actor: is.optional<ActorPlan>(isActorPlan),
 });
 
@@ -137,7 +128,6 @@ const MESSAGE_SCHEMAS: Readonly<Record<Message["type"], is.Schema<unknown>>> = {
         priority: is.number,
         call: isSentCall,
         usedRetries: is.optional(is.count),
-        returnsOnFailure: is.optional(is.boolean),
         holdMs: is.optional(is.count),
       }),
     ),
@@ -167,8 +157,8 @@ const isActorCall = is.object({
   method: is.string,
   args: is.string,
   result: is.string,
-  /** See `MethodCall`. Release 0.4 neither sends nor reads these. */
-  caller: is.optional(is.string),
+  /** See `MethodCall`. */
+  caller: is.string,
   needs: is.optional(isStrings),
 });
 
@@ -191,17 +181,15 @@ const REQUEST_SCHEMAS = {
   [TaskPath.PROBE]: is.boolean,
   [TaskPath.BYTES]: isStrings,
   [TaskPath.RESUME]: is.object({ gate: is.string, goesOn: is.boolean }),
-  [TaskPath.FIND_ACTOR]: isStrings,
+  [TaskPath.FIND_ACTOR]: is.string,
   [TaskPath.CALL_ACTOR]: isCallsOf(isActorCall),
   [TaskPath.DONE]: isCallsOf(isDoneCall),
   [TaskPath.STATES]: is.object({ epoch: is.string, parts: isNumbers, unread: is.optional(isNumbers) }),
   [TaskPath.CANCEL]: isCallsOf(is.count),
-  [TaskPath.END_ACTOR]: isNumbers,
+  [TaskPath.COUNT_CALLS]: is.object({ client: is.count, max: is.count }),
+  [TaskPath.END_ACTOR]: is.object({ number: is.count, waitMs: is.optional(is.count) }),
   [TaskPath.KEEP]: isStrings,
   [TaskPath.DISPLACED]: is.anything,
-  [TaskPath.IDLE]: is.anything,
-  [TaskPath.RUN]: isCallsOf(is.anything),
-  [TaskPath.ENDED]: is.anything,
 };
 
 export type TaskPath = (typeof TaskPath)[keyof typeof TaskPath];
@@ -234,8 +222,7 @@ const isFoundActor = is.object({
   members: is.optional(isActorMembers),
   details: isActorDetails,
 });
-/** An older server replies with the actor's number only. */
-export const checkFoundActors = validator(
-  "a list of actors",
-  is.array(is.union<number | is.Shape<typeof isFoundActor>>(is.count, isFoundActor)),
+export const checkFoundActor = validator(
+  "an actor",
+  is.union<is.Shape<typeof isFoundActor> | null>(is.oneOf(null), isFoundActor),
 );

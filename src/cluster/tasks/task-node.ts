@@ -15,9 +15,6 @@ import { SELF_CHECK_RETRY_MS } from "../timeouts.ts";
 import type { Member } from "./state-machine/events.ts";
 import { TaskPath, type TaskRequests } from "./task-messages.ts";
 
-/** The version of the state machine's offers and messages. Tasks stay among the nodes of one version. */
-const QUEUE_VERSION = 1;
-
 /** How many peers are asked in one round whether they can reach this node. */
 const MAX_PROBES = 3;
 
@@ -27,7 +24,6 @@ const isLoad = is.object(NEEDS);
 /** The field `tasks` of a node's record in the directory. */
 export type TaskRecord = is.Shape<typeof isTaskRecord>;
 const isTaskRecord = is.object({
-  version: is.oneOf(QUEUE_VERSION),
   /** Part of the streams' keys. It is derived from the secret, so a node with another one cannot swallow offers. */
   queue: is.string,
   /** When the server started, in milliseconds since the Unix epoch. */
@@ -35,7 +31,6 @@ const isTaskRecord = is.object({
   workers: is.count,
   resources: is.record(is.number),
   /** See `Member`. */
-  hostsActors: is.optional(is.boolean),
   actors: is.optional(
     is.array(is.object<ActorShare>({ label: is.string, ...NEEDS })) as is.Schema<readonly ActorShare[]>,
   ),
@@ -65,19 +60,12 @@ export function usageOfNode({
   return { workers: { used: cpus, total: tasks.workers }, resources: Object.fromEntries(entries) };
 }
 
-/** A node's first record. It must be there when the node registers, or peers would take it for an older release. */
+/** A node's first record. It must be there when the node registers. */
 export function taskRecordOf(secret: string, workers: number, resources: Amounts): TaskRecord {
-  return {
-    version: QUEUE_VERSION,
-    queue: queueName(secret, QUEUE_VERSION),
-    since: Date.now(),
-    workers,
-    resources,
-    hostsActors: true,
-  };
+  return { queue: queueName(secret), since: Date.now(), workers, resources };
 }
 
-export type CommonPath = (typeof TaskPath)["PROBE" | "BYTES" | "IDLE" | "RUN" | "ENDED"];
+export type CommonPath = (typeof TaskPath)["PROBE" | "BYTES"];
 
 /** What every node does for the task queue, even without workers: it announces itself and checks its configuration. */
 export class TaskNode {
@@ -123,20 +111,16 @@ export class TaskNode {
   memberOf({ id, name, epoch, state, tasks }: ClusterNode): Member {
     const node = { id, name, epoch, isActive: state === "active" };
     if (!isTaskRecord(tasks))
-      return { ...node, workers: 0, resources: {}, problem: "it runs another release", isForeign: true };
-    const { workers, resources, isPaused, queue, hostsActors, actors } = tasks;
+      return { ...node, workers: 0, resources: {}, problem: "its record in the directory is invalid" };
+    const { workers, resources, isPaused, queue, actors } = tasks;
     const announced = workers === 0 ? "it was started without --workers" : tasks.problem;
     const problem = queue === this.queue ? announced : "it has another secret";
-    return { ...node, isActive: node.isActive && !isPaused, workers, resources, problem, hostsActors, actors };
+    return { ...node, isActive: node.isActive && !isPaused, workers, resources, problem, actors };
   }
 
   readonly handlers: Handlers<Pick<TaskRequests, CommonPath>, [peer: string, store: Store], unknown> = {
     [TaskPath.PROBE]: (callsBack, peer) => (callsBack ? this.#callBack(peer) : null),
     [TaskPath.BYTES]: (refs, _, store) => refs.map(ref => bytesHere(store, refsOf(store).parse(ref))),
-    // With these replies, a node of an earlier release keeps its tasks.
-    [TaskPath.IDLE]: message => (message === "load" ? { workers: 0, free: 0, idle: 0 } : 0),
-    [TaskPath.RUN]: ({ parts }) => parts.map(() => "lacking"),
-    [TaskPath.ENDED]: () => null,
   };
 
   #scheduleCheck(ms: number): void {
@@ -164,7 +148,9 @@ export class TaskNode {
 
   // The cluster's secret is the one that most nodes have. In a tie, it is that of the server that started first.
   #secretProblem(): string | undefined {
-    const records = [this.#record, ...this.#peers().map(({ tasks }) => tasks)].sort((a, b) => a.since - b.since);
+    // A node that has stopped may return with a new secret.
+    const running = this.#peers().filter(({ state }) => state !== "restarting");
+    const records = [this.#record, ...running.map(({ tasks }) => tasks)].sort((a, b) => a.since - b.since);
     const [majority] = [...Map.groupBy(records, ({ queue }) => queue).values()].sort((a, b) => b.length - a.length);
     if (majority![0]!.queue === this.queue) return undefined;
     return `its secret differs from that of ${majority!.length} other node(s): give all nodes the same "node SECRET" line in --token-file`;

@@ -2,9 +2,8 @@ import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { inNextTurn, now, sleep, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { gateOf, nodeAccessOf } from "../../store/access.ts";
-import { relativeHashOf } from "../../tasks/code/version.ts";
 import { Failure, rejectResults } from "../../tasks/protocol/failure.ts";
-import { sentOptions, wordsOf } from "../../tasks/protocol/messages.ts";
+import { wordsOf } from "../../tasks/protocol/messages.ts";
 import type { ActorCommand, TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { ClusterQueue } from "../../tasks/scheduler/executor.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";
@@ -90,6 +89,10 @@ export class TaskQueue implements ClusterQueue {
 
   retry(job: Job): void {
     this.emit({ type: "retry", job });
+  }
+
+  onFetchError(job: Job, error: unknown): void {
+    this.guests.onFetchError(job, error);
   }
 
   postpone(job: Job): void {
@@ -353,8 +356,7 @@ export class TaskQueue implements ClusterQueue {
     const remaining = usedRetries === 0 ? options : { ...options, retries: options.retries - usedRetries };
     return {
       module,
-      version: call.isExact ? version : relativeHashOf(version),
-      fullVersion: version,
+      version,
       isExact: call.isExact,
       task,
       code,
@@ -364,7 +366,7 @@ export class TaskQueue implements ClusterQueue {
       results: results.map(wordsOf),
       needs: needs?.map(String),
       sizes: sizes && [...sizes],
-      options: sentOptions(remaining, stream),
+      options: remaining,
       actor: call.actor?.plan,
     };
   }

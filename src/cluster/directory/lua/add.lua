@@ -6,7 +6,6 @@ for i = 5, #ARGV do
   local holders = other_holders(ARGV[i], id)
   holders[#holders + 1] = owner
   redis.call('HSET', cluster, ARGV[i], table.concat(holders, ' '))
-  redis.call('HSET', own, ARGV[i], '1')
 end
 redis.call('SADD', own_entries, unpack(ARGV, 5))
 record_call()

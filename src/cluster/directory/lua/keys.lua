@@ -3,9 +3,6 @@
 -- Members, names and copies share the hash `cluster`, so Redis can evict them only together, which every node notices
 -- and handles as data loss. A missing key never means that a node has died.
 --
--- Legacy nodes (release 0.2) know only `nodes`, `node:ID`, `lost:ID`, `version`, `origin` and `settling`, so those are
--- maintained as well. Each of their registrations and renewals gives `nodes` a short TTL, which reveals them.
---
 -- Every script takes the prefix, the node's id, its fence, and a list of numbers: how many milliseconds the node has
 -- been in contact with the directory, its cluster time, the highest version that it has seen, the sequence number of
 -- the last call whose effect it relies on, and that of this call. A delayed command from an earlier start or connection
@@ -18,8 +15,7 @@ local MAX_CHANGES = 1024
 
 local prefix, id, fence = ARGV[1], ARGV[2], ARGV[3]
 local steady, time, seen_version, relied_on, sequence = unpack(cjson.decode(ARGV[4]))
-local cluster, nodes, versions = prefix .. 'cluster', prefix .. 'nodes', prefix .. 'version'
-local origin, settling = prefix .. 'origin', prefix .. 'settling'
+local cluster, nodes = prefix .. 'cluster', prefix .. 'nodes'
 local function key(kind, node) return prefix .. kind .. ':' .. node end
 local function heartbeat_key(node) return key('lease', node) end
 local own, own_entries, lost = key('node', id), key('entries', id), key('lost', id)
@@ -38,9 +34,9 @@ end
 local function epoch_of(some_fence) return string.match(some_fence, '^[^/]*') end
 
 local head = read('head')
--- A user who may not call PTTL always takes the slow path.
 local nodes_ttl = tonumber(redis.pcall('PTTL', nodes)) or -1
-local maybe_legacy = nodes_ttl <= LEGACY_NODE_LIFE_MS
+-- Without that TTL, every renewal sweeps. The key may be missing, or the user may not call PTTL.
+local is_unscheduled = nodes_ttl < 0
 
 -- At maxmemory, Redis refuses to allocate only until the script's first write. Deleting a missing key counts as one.
 local function ignore_maxmemory() redis.call('DEL', prefix .. 'none') end
@@ -52,7 +48,7 @@ end
 
 -- The cluster time. `head.time` is that of the last sweep, which also set the TTL of `nodes`.
 local function clock(margin_ms)
-  local elapsed = maybe_legacy and 0 or math.max(0, head.ttl - nodes_ttl)
+  local elapsed = is_unscheduled and 0 or math.max(0, head.ttl - nodes_ttl)
   -- TTLs are rounded, and nodes send this time back. Without a margin, the error would accumulate.
   return math.max(time, head.version, (head.time or 0) + (elapsed - (margin_ms or 1)) * TICKS_PER_MS)
 end
@@ -200,45 +196,9 @@ local function remove_member(entry, reason)
   announce({ id = entry.id, gone = reason })
 end
 
-local legacy, is_legacy_missing
-
--- The legacy nodes whose hash exists. One whose hash is missing may be dead, or about to write it again.
-local function legacy_ids()
-  if legacy then return legacy end
-  legacy = {}
-  if not maybe_legacy then return legacy end
-  local is_found = {}
-  for _, node in ipairs(redis.call('SMEMBERS', nodes)) do
-    local hash = key('node', node)
-    if redis.call('HEXISTS', hash, 'indexed') == 0 and redis.call('HEXISTS', hash, 'record') == 1 then
-      legacy[#legacy + 1], is_found[node] = node, true
-    end
-  end
-  for _, node in ipairs(member_ids()) do
-    if member(node).legacy and not is_found[node] then is_legacy_missing = true end
-  end
-  return legacy
-end
-
-local notices = {}
-
--- A legacy node takes a name without updating the index.
-local function is_taken_by_legacy(node, name, version)
-  if not maybe_legacy then return false end
-  if not notices[node] then
-    notices[node] = {}
-    for _, notice in ipairs(redis.call('LRANGE', key('lost', node), 0, -1)) do notices[node][notice] = true end
-  end
-  return notices[node][version .. ' ' .. name]
-end
-
 -- Returns the node, version and ref of a name, or nothing if no living node has it.
 local function holder_of(name)
-  for _, node in ipairs(legacy_ids()) do
-    local version, ref = string.match(redis.call('HGET', key('node', node), name) or '', '^(%d+) (.*)$')
-    if version then return node, tonumber(version), ref end
-  end
   local owner, version, ref = string.match(redis.call('HGET', cluster, name) or '', '^(%S+) (%d+) (.*)$')
   local holder = owner and living_member(owner)
-  if holder and not is_taken_by_legacy(holder.id, name, version) then return holder.id, tonumber(version), ref end
+  if holder then return holder.id, tonumber(version), ref end
 end

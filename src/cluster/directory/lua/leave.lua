@@ -6,7 +6,7 @@ ignore_maxmemory()
 if grace > 0 then
   entry.nameless = ARGV[7] == '1'
   entry.fence, entry.life = epoch_of(fence) .. '/closed', grace
-  set_record(entry, record)
+  entry.record = record
   renew_heartbeat(entry)
   set_member(id, entry)
   announce(entry)
@@ -20,9 +20,5 @@ purge()
 -- The node that sweeps next deletes the rest.
 if head.garbage then head.due = head.ttl end
 save()
-if redis.call('EXISTS', nodes) == 0 then redis.call('DEL', versions, settling, origin) end
-for _, node in ipairs(member_ids()) do
-  if not member(node).legacy then return 'OK' end
-end
-delete_cluster()
+if #member_ids() == 0 then delete_cluster() end
 return 'OK'

@@ -5,11 +5,6 @@ local function renew_heartbeat(entry)
   entry.deadline = nil
 end
 
-local function set_record(entry, record)
-  entry.record = record
-  if redis.call('EXISTS', own) == 1 then redis.call('HSET', own, 'record', record) end
-end
-
 local function extend_own_keys()
   redis.call('PEXPIRE', own, head.ttl)
   redis.call('PEXPIRE', own_entries, head.ttl)

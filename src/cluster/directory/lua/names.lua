@@ -4,25 +4,16 @@
 -- Number of withdrawals that the directory remembers.
 local MAX_WITHDRAWALS = 32768
 
-local function is_settling()
-  if is_new() or head.awaited > 0 then return true end
-  return #legacy_ids() > 0 and redis.call('EXISTS', settling) == 1 or is_legacy_missing
-end
+local function is_settling() return is_new() or head.awaited > 0 end
 
--- Legacy nodes count changes in a key of their own.
 local function set_version(least, step)
-  -- A registration may have followed a failover. A higher version hides that from nodes of 0.3, so show them a new
-  -- generation instead: those that have not reconnected yet then rewrite their entries.
-  if head.rejoined then head.generation, head.rejoined = head.rejoined, nil end
-  head.version = math.max(head.version, tonumber(redis.call('GET', versions) or 0), least) + step
-  redis.call('SET', versions, head.version, 'PX', head.ttl)
+  head.version = math.max(head.version, least) + step
   return head.version
 end
 
 local taken_counts = {}
 
 local function take_from(node, name, version)
-  redis.call('HDEL', key('node', node), name)
   unindex(name, node)
   redis.call('RPUSH', key('lost', node), version .. ' ' .. name)
   taken_counts[node] = (taken_counts[node] or 0) + 1
@@ -34,7 +25,7 @@ local function save_names()
     head.notices = head.notices + 1
     -- Redis may evict the list before the node reads it. The count reveals that.
     local entry = member(node)
-    if entry and not entry.legacy then
+    if entry then
       entry.taken = (entry.taken or 0) + count
       set_member(node, entry)
     end
@@ -45,7 +36,6 @@ end
 
 local function bind(name, version, ref)
   redis.call('HSET', cluster, name, owner_of(member(id)) .. ' ' .. version .. ' ' .. ref)
-  redis.call('HSET', own, name, version .. ' ' .. ref)
   redis.call('SADD', own_entries, name)
   redis.call('PUBLISH', prefix .. 'published', name)
 end

@@ -6,7 +6,6 @@ local highest = 0
 for i = 5, #ARGV, 2 do
   local field, version = ARGV[i], tonumber(ARGV[i + 1])
   highest = math.max(highest, version)
-  redis.call('HDEL', own, field)
   unindex(field, id)
   if version > 0 then
     local holder, other = holder_of(field)

@@ -9,7 +9,7 @@ local last = acknowledged + unread - 1
 if unread > 0 and #redis.call('LRANGE', lost, last, last) == 0 then return 'STALE' end
 local has_heartbeat = redis.call('PEXPIRE', heartbeat_key(id), entry.life + KEY_SPARE_MS) == 1
 local is_changed = entry.record ~= record
-if is_changed then set_record(entry, record) end
+entry.record = record
 if is_changed or entry.awaited or entry.deadline or entry.taken or not has_heartbeat then
   if ARGV[9] == '1' then entry.awaited = nil end
   entry.taken = unread > BATCH and unread - BATCH or nil
@@ -25,7 +25,6 @@ for i = 10, #ARGV do
     missing.awaited, missing.fence, missing.tenure, missing.deadline = true, nil, nil, nil
     redis.call('DEL', heartbeat_key(missing.id))
     set_member(missing.id, missing)
-    maybe_legacy = maybe_legacy or missing.legacy
   end
 end
 local sweep_in = (#ARGV > 9 or is_sweep_due()) and sweep(interval)

@@ -1,4 +1,5 @@
 import { NodeUnavailableError } from "../../../base/errors.ts";
+import { cutPieces } from "../../../formats/pieces.ts";
 import { CHUNK_BYTES } from "../../../native/layout.ts";
 import type { Destination } from "../../../native/receive.ts";
 import { startTimeout } from "../../../runtime/time/clock.ts";
@@ -22,8 +23,7 @@ export async function download(
   signal: AbortSignal,
 ): Promise<number> {
   const { id, format, slot, from, destinations } = wanted;
-  // The format is in the path, because a 0.2 node would ignore a parameter, and send its copy in format 1.
-  const path = `/v1/cluster/objects/${id}${format === 1 ? "" : `/${format}`}?slot=${slot}&from=${from}`;
+  const path = `/v1/cluster/objects/${id}/${format}?slot=${slot}&from=${from}`;
   try {
     const link = peers.linkTo(node);
     if (link.isEncrypted)
@@ -33,20 +33,6 @@ export async function download(
   } catch (error) {
     if (error instanceof NodeUnavailableError) return from;
     throw error;
-  }
-}
-
-/** Writes `bytes` at `offset`, as if the views were one array. */
-function writeAcross(views: readonly Uint8Array[], offset: number, bytes: Uint8Array): void {
-  let at = offset;
-  let left = bytes;
-  for (const view of views) {
-    if (left.length > 0 && at < view.length) {
-      const piece = left.subarray(0, view.length - at);
-      view.set(piece, at);
-      left = left.subarray(piece.length);
-    }
-    at = Math.max(0, at - view.length);
   }
 }
 
@@ -82,8 +68,11 @@ async function streamedDownload(
         if (filled < size) continue;
         const payload = chunk.subarray(0, size - SUM_BYTES);
         if (Buffer.compare(access.checksum(payload), chunk.subarray(size - SUM_BYTES, size)) !== 0) return received;
-        writeAcross(views, received, payload);
-        received += payload.length;
+        const start = received;
+        for (const view of cutPieces(views, start, start + payload.length)) {
+          view.set(payload.subarray(received - start, received - start + view.length));
+          received += view.length;
+        }
         filled = 0;
         if (received === bytes) return received;
       }

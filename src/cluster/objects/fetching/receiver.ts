@@ -42,7 +42,7 @@ const MAX_ARRIVALS = 1024;
 const MIN_PRUNE_AT = 1024;
 
 /** A call's object keeps its place in the queue for space while that moves, and then until it is due to overflow. */
-const CALL_WAIT = { timeoutMs: OVERFLOW_DELAY_MS.stalled + FETCH_SPACE_SLICE_MS, [OVERFLOWS]: true, [RENEWS]: true };
+const CALL_WAIT = { timeout: OVERFLOW_DELAY_MS.stalled + FETCH_SPACE_SLICE_MS, [OVERFLOWS]: true, [RENEWS]: true };
 
 export type Sealed = Extract<ObjectAnswer, { state: "sealed" }>;
 
@@ -113,7 +113,7 @@ export class Receiver {
       const left = wanted.priority > 1 ? Math.max(0, end - now()) : 0;
       const isOfCall = answer.isResult || this.#ofCalls.has(refKey(wanted.ref));
       if (isOfCall) this.allowOverflow(references);
-      const wait = isOfCall && wanted.priority > 1 ? CALL_WAIT : { timeoutMs: Math.min(FETCH_SPACE_SLICE_MS, left) };
+      const wait = isOfCall && wanted.priority > 1 ? CALL_WAIT : { timeout: Math.min(FETCH_SPACE_SLICE_MS, left) };
       const options = { ...wait, signal: this.#signal };
       try {
         const filled = await this.#transfers.run(bytes, wanted.priority, async () => {
@@ -178,7 +178,7 @@ export class Receiver {
   // false if the fetch must start over, so that its draft takes no space while the object is awaited or searched for.
   async #download(object: ArrivingObject, wanted: PendingFetch, answer: Sealed, source: string): Promise<boolean> {
     const { store, peers, traffic } = this.#deps;
-    const [id, bytes, format] = [idText(wanted.ref), bytesOf(answer), answer.format ?? 1];
+    const [id, bytes, format] = [idText(wanted.ref), bytesOf(answer), answer.format];
     const destinations = object.destinations();
     let from = 0;
     // A popular object soon has copies on other nodes, so pick a source at random.
@@ -211,8 +211,8 @@ export class Receiver {
       if (again?.state === "unsealed") wanted.silentSince = undefined;
       if (again?.state === "freed") throw new FreedError("the object was freed on its node");
       if (again?.state === "lost" && tried.size === 1) return false;
-      // The home has a copy in an earlier format, so it cannot continue this download.
-      if (again?.state === "sealed" && (again.format ?? 1) < format) return false;
+      // The home has a copy in another format, so it cannot continue this download.
+      if (again?.state === "sealed" && again.format !== format) return false;
       next = wanted.home;
     }
   }

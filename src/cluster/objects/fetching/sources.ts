@@ -1,6 +1,5 @@
 import { FreedError, NodeUnavailableError, ObjectLostError } from "../../../base/errors.ts";
 import { timeouts } from "../../../base/timeouts.ts";
-import { ENVELOPE_FORMAT } from "../../../codec/wire/constants.ts";
 import { idText, weakCopyOf } from "../../../object/ref.ts";
 import { now } from "../../../runtime/time/clock.ts";
 import { type GatedStore, nodeAccessOf, pendingOf } from "../../../store/access.ts";
@@ -82,7 +81,7 @@ export class Sources {
     // A slot is valid only on the object's home node.
     const refs = toRefList(batch.map(({ remote }) => (isHome ? remote : weakCopyOf(remote, null, 0))));
     const at = held.next();
-    const message = { refs, at, format: ENVELOPE_FORMAT };
+    const message = { refs, at };
     const options = { timeoutMs: timeouts.fetchAnswerMs, signal: this.#signal };
     try {
       const answers = await this.#peers.send(node, "/v1/cluster/objects", message, options);

@@ -8,7 +8,7 @@ import { checkRefsMessage } from "../messages.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { HeldReferences } from "../references/held-references.ts";
 import { TrackedObjects } from "../references/tracked-objects.ts";
-import { type FindReply, Holding, isOlderRelease } from "./object-search.ts";
+import { type FindReply, Holding } from "./object-search.ts";
 
 export const FREE_MOVED_PATH = "/v1/cluster/free-moved";
 
@@ -69,7 +69,7 @@ export class MovedObjects {
 
   /**
    * Redirects local refs to the new homes of moved objects, after registering the refs there. With `canStay`, a ref
-   * keeps its old home if the new one does not reply, because without the registration that could evict the object.
+   * keeps its old home if the new one does not reply, because without the registration that could remove the object.
    */
   async follow(store: Store, moves: readonly RemoteRef[], { canStay = false } = {}): Promise<void> {
     const access = nodeAccessOf(store);
@@ -102,8 +102,8 @@ export class MovedObjects {
     for (const [node, frees] of [...this.#frees]) {
       this.#frees.delete(node);
       if (!this.#peers.isAlive(node)) continue;
-      this.#peers.send(node, FREE_MOVED_PATH, { refs: toRefList(frees) }).catch(error => {
-        if (!isOlderRelease(error)) this.#frees.set(node, frees.concat(this.#frees.get(node) ?? []));
+      this.#peers.send(node, FREE_MOVED_PATH, { refs: toRefList(frees) }).catch(() => {
+        this.#frees.set(node, frees.concat(this.#frees.get(node) ?? []));
       });
     }
   }

@@ -2,7 +2,6 @@ import { race } from "../../../base/async/race.ts";
 import { timeouts } from "../../../base/timeouts.ts";
 import type { RefId } from "../../../native/ref-id.ts";
 import type { Origin } from "../../../object/ref.ts";
-import { LinkError } from "../../../rpc/link-error.ts";
 import * as is from "../../../rpc/schema.ts";
 import { nextTurn } from "../../../runtime/time/clock.ts";
 import { toRefList } from "../../../store/remote/remote-refs.ts";
@@ -45,11 +44,6 @@ interface Query {
   readonly found: Whereabouts;
 }
 
-/** Whether an error means that the other node runs a release that lacks the requested route. */
-export function isOlderRelease(error: unknown): boolean {
-  return error instanceof LinkError && error.code === "ERR_PLASMID_ROUTE";
-}
-
 /**
  * Finds objects by asking every node. A ref names its object's first home, which may have been drained. Because the new
  * home's store is the only record of a move, nothing is lost with the directory's data or with a server's memory.
@@ -66,7 +60,7 @@ export class ObjectSearch {
   /** Asks all nodes except `home`. Resolves as soon as one has the object, or with what is known after `timeoutMs`. */
   find(ref: RefId, home: string, timeoutMs: number): Promise<Whereabouts> {
     const { queries, silent } = this.#batches.getOrInsertComputed(home, () => {
-      const batch = { queries: [], silent: this.#others(home) };
+      const batch = { queries: [], silent: new Set(this.#peers.ids().filter(node => node !== home)) };
       void nextTurn().then(() => {
         this.#batches.delete(home);
         return this.#askAll(batch.queries, batch.silent);
@@ -80,15 +74,11 @@ export class ObjectSearch {
   }
 
   /** Like `find` for several objects, but waits for every node's reply. */
-  async findAll(objects: readonly RefId[], home?: string): Promise<Whereabouts[]> {
-    const silent = this.#others(home);
+  async findAll(objects: readonly RefId[]): Promise<Whereabouts[]> {
+    const silent = new Set(this.#peers.ids());
     const queries = objects.map((ref): Query => ({ ref, resolve: () => {}, found: { copies: [], silent } }));
     await this.#askAll(queries, silent);
     return queries.map(({ found }) => found);
-  }
-
-  #others(home: string | undefined): Set<string> {
-    return new Set(this.#peers.ids().filter(node => node !== home));
   }
 
   async #askAll(queries: readonly Query[], silent: Set<string>): Promise<void> {
@@ -96,10 +86,10 @@ export class ObjectSearch {
       try {
         for (let from = 0; from < queries.length; from += BATCH)
           await this.#ask(node, queries.slice(from, from + BATCH));
-      } catch (error) {
-        if (!isOlderRelease(error)) return;
+        silent.delete(node);
+      } catch {
+        // The node stays in `silent`.
       }
-      silent.delete(node);
     };
     await Promise.all([...silent].map(ask));
     for (const { resolve, found } of queries) resolve(found);

@@ -10,6 +10,11 @@ import { addKeeper, removeKeeper } from "./name-keepers.ts";
 
 type NameDirectory = Pick<Directory, "publish" | "unpublish" | "lookUp" | "waitFor" | "holders">;
 
+interface Publication {
+  readonly replace: boolean;
+  readonly keeps: boolean;
+}
+
 interface Named {
   readonly name: string;
   readonly ref: ObjectRef;
@@ -36,14 +41,29 @@ export class PublishedNames {
     return this.#texts;
   }
 
-  /** Publishes a cluster-wide name. @throws NameTakenError, DirectoryUnavailableError */
-  async publish(store: Store, name: string, text: string, replace: boolean): Promise<void> {
-    ObjectRef.parse(text);
+  /**
+   * Publishes a cluster-wide name. With `keeps`, a local object stays until the name is withdrawn or rebound.
+   * Returns whether the name is new.
+   *
+   * @throws NameTakenError, DirectoryUnavailableError; with `keeps`, StoreFullError, FreedError, ObjectLostError
+   */
+  async publish(store: Store, name: string, text: string, { replace, keeps }: Publication): Promise<boolean> {
+    const ref = ObjectRef.parse(text);
     // The name of an object that is gone can be reused without waiting for the next update.
     const named = this.#names.get(name);
     if (named !== undefined && hasEnded(nodeAccessOf(store).states([named.ref])[0]!)) await this.unpublish(name);
-    await this.#directory().publish(name, text, { replace });
+    // The keeper comes first, so that a full store leaves the name as it is.
+    const hasKeeper = keeps && this.#isLocal(ref);
+    if (hasKeeper) await addKeeper(store, name, refsOf(store).borrow(ref));
+    let isNew: boolean;
+    try {
+      isNew = await this.#directory().publish(name, text, { replace });
+    } catch (error) {
+      if (hasKeeper && !this.#names.get(name)?.ref.equals(ref)) this.#removeKeeper(name, ref);
+      throw error;
+    }
     this.add(name, text);
+    return isNew;
   }
 
   /** Removes a published name. Returns false if this node has not published it. */
@@ -70,25 +90,17 @@ export class PublishedNames {
     if (this.#names.get(name)?.ref.equals(ref)) return;
     this.delete(name);
     this.#texts.set(name, text);
-    if (parsedOriginOf(ref)?.node !== nodeAccessOf(this.#store).number) return;
+    if (!this.#isLocal(ref)) return;
     const named = { name, ref, nextCheckAt: 0 };
     this.#names.set(name, named);
     this.tracked.track(named);
-  }
-
-  /** Keeps a name's local object alive until the name is withdrawn. @throws (rejects) StoreFullError */
-  async keep(store: Store, name: string): Promise<void> {
-    const named = this.#names.get(name);
-    if (named === undefined) return;
-    await addKeeper(store, name, refsOf(store).borrow(named.ref));
-    if (!this.#names.get(name)?.ref.equals(named.ref)) removeKeeper(store, name, named.ref);
   }
 
   delete(name: string): void {
     const named = this.#names.get(name);
     if (named !== undefined) {
       this.tracked.delete(named);
-      gateOf(this.#store).run(store => removeKeeper(store, name, named.ref));
+      this.#removeKeeper(name, named.ref);
     }
     this.#texts.delete(name);
     this.#names.delete(name);
@@ -98,6 +110,14 @@ export class PublishedNames {
   update(store: Store): void {
     for (const [named, state] of this.tracked.takeChanged(store))
       if (hasEnded(state)) this.#end(named, state).catch(() => undefined);
+  }
+
+  #isLocal(ref: ObjectRef): boolean {
+    return parsedOriginOf(ref)?.node === nodeAccessOf(this.#store).number;
+  }
+
+  #removeKeeper(name: string, ref: ObjectRef): void {
+    gateOf(this.#store).run(store => removeKeeper(store, name, ref));
   }
 
   async #end(named: Named, code: number): Promise<void> {

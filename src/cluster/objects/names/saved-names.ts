@@ -1,4 +1,5 @@
 import { isCount } from "../../../base/arguments.ts";
+import { InternalName } from "../../../store/admin/internal-objects.ts";
 import { Store } from "../../../store/store.ts";
 import type { NameHistory, PublishedName } from "../../directory/entries.ts";
 import type { ErrorLog } from "../../settings.ts";
@@ -25,16 +26,17 @@ export class SavedNames {
 
   constructor(store: string, directory: string | undefined, cluster: string, log: ErrorLog) {
     this.#open = () => Store.open(store, { directory, mustExist: true });
-    this.#name = `plasmid/published-names/${cluster}`;
+    this.#name = InternalName.savedNames + cluster;
     this.#log = log;
   }
 
   /** Keeps the names for at least `ttlMs`. */
   save(names: readonly PublishedName[], history: NameHistory, ttlMs: number): void {
     if (names.length + history.withdrawn.length + (history.unsettled?.length ?? 0) === 0) return;
-    // The history shares the array with the names, because a 0.3 server skips any item that is not a name.
     const text = JSON.stringify([history, ...names]);
-    this.#use("saving", store => store.put(text, { name: this.#name, replace: true }).export({ ttlMs }));
+    this.#use("saving", store =>
+      store.put(text, { name: this.#name, replace: true, pin: false }).export({ ttl: ttlMs }),
+    );
   }
 
   /** What the previous server saved, if anything. */

@@ -27,8 +27,8 @@ interface Exported {
   isPinned: boolean;
   /** Whether it was sealed when it was last seen in the store. */
   isSealed: boolean;
-  /** Whether it is a version of a collection, or an object that such a version contains. */
-  isVersion?: true;
+  /** Whether it is a container, or an object that a version of a collection contains. */
+  announcesEnd?: true;
 }
 
 /** Tracks the local objects that peers know about. An object that peers need has one pin for all of them. */
@@ -103,14 +103,14 @@ export class ExportedObjects {
   }
 
   /** Makes `takeEnded` report this object, if it is exported. */
-  markVersion(ref: RefId): void {
+  announceEnd(ref: RefId): void {
     const object = this.#objects.get(refKey(ref));
-    if (object !== undefined) object.isVersion = true;
+    if (object !== undefined) object.announcesEnd = true;
   }
 
   /**
-   * Returns the versions of collections, and their parts, that `takeFreed` found evicted, grouped by the peers to
-   * notify. Those should evict their copies too, because a copy of a version keeps its parts pinned here.
+   * Returns the containers and the parts of collections that `takeFreed` found removed, grouped by the peers to notify.
+   * Those should evict their copies too, because even an unused copy of a container keeps its contents pinned.
    */
   takeEnded(): Map<string, RefList> {
     const ended = packed(this.#ended);
@@ -179,11 +179,11 @@ export class ExportedObjects {
         // The object is being restored from disk, and that may have failed. Decide once it is over.
         this.tracked.recheck(object);
       } else if (state === Code.FREED || state === Code.LOST) {
-        // Notify peers of a free, but not of an eviction, which leaves their copies valid. The store remembers only
-        // recent frees, but it never evicts a pinned object, so one that is missing must have been freed. This applies
+        // Notify peers only of a free: any other removal leaves their copies valid. The store remembers only
+        // recent frees, but it never removes a pinned object, so one that is missing must have been freed. This applies
         // only to sealed objects: a pending one is lost with its producer, pinned or not.
         const wasFreed = state === Code.FREED || (object.isPinned && object.isSealed);
-        const notices = wasFreed ? freed : object.isVersion && this.#ended;
+        const notices = wasFreed ? freed : object.announcesEnd && this.#ended;
         if (notices) for (const { node } of object.interests) notices.getOrInsert(node, []).push(object.ref);
         this.#remove(object);
       } else {

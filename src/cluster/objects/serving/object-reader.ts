@@ -8,7 +8,6 @@ import {
   StoreFullError,
 } from "../../../base/errors.ts";
 import { timeouts } from "../../../base/timeouts.ts";
-import { ENVELOPE_FORMAT } from "../../../codec/wire/constants.ts";
 import { formatOf } from "../../../codec/wire/header.ts";
 import type { EncodedValue } from "../../../object/item.ts";
 import { idText, type ObjectRef } from "../../../object/ref.ts";
@@ -27,7 +26,6 @@ import type { Store } from "../../../store/store.ts";
 import { DESCRIBE_TIMEOUT_MS, SPILL_VERIFICATION_TTL_MS } from "../../timeouts.ts";
 import { INLINE_BYTES, type ObjectAnswer, type PackedAnswers } from "../messages.ts";
 import type { ExportedObjects } from "../references/exported-objects.ts";
-import { Conversions, type Convert } from "./conversions.ts";
 
 /** Maximum bytes of small objects concatenated into one reply. Any further objects are described individually. */
 const PACKED_BYTES = 1 << 20;
@@ -48,29 +46,26 @@ export type Payload = Uint8Array[] | SpilledFile;
 export class ObjectReader {
   readonly #store: Store;
   readonly #exported: ExportedObjects;
-  readonly #conversions: Conversions;
   readonly #gathered = new Uint8Array(PACKED_BYTES);
   /** Whether a spill file is intact, cached by object id and file position. */
   readonly #verified = new Map<string, Promise<boolean>>();
 
   /** `store` must have been opened with `openMessages`. */
-  constructor(store: Store, exported: ExportedObjects, convertInThread?: Convert) {
-    this.#conversions = new Conversions(store, convertInThread);
+  constructor(store: Store, exported: ExportedObjects) {
     this.#exported = exported;
     this.#store = store;
   }
 
   /**
    * Describes the objects in `refs`, inlining small ones. Objects beyond a reply's limits are
-   * reported as "unsealed", which makes the peer retry. `format` is the latest message format that the peer can read.
+   * reported as "unsealed", which makes the peer retry.
    */
-  async describe(refs: RefList, format = ENVELOPE_FORMAT): Promise<PackedAnswers> {
+  async describe(refs: RefList): Promise<PackedAnswers> {
     const access = nodeAccessOf(this.#store);
     const small = new Int32Array(refCount(refs));
     let bytes = 0;
     forEachRef(refs, (ref, i) => {
       small[i] = access.copy(ref, this.#gathered, bytes);
-      if (formatOf(this.#gathered, bytes, bytes + small[i]!) > format) small[i] = -1;
       bytes += Math.max(0, small[i]!);
     });
     const payload = this.#gathered.slice(0, bytes);
@@ -80,7 +75,7 @@ export class ObjectReader {
     for (let i = small.indexOf(-1); i >= 0; i = small.indexOf(-1, i + 1)) {
       const answer: ObjectAnswer =
         items < MAX_ITEMS
-          ? await this.#describe(refsOf(this.#store).borrow(refIn(refs, i)), format, deadline)
+          ? await this.#describe(refsOf(this.#store).borrow(refIn(refs, i)), deadline)
           : { state: "unsealed" };
       if (answer.state === "sealed") items += answer.buffers.length + remoteRefCount(answer.references);
       objects.push(answer);
@@ -89,50 +84,43 @@ export class ObjectReader {
   }
 
   /**
-   * Calls `work` with an object's payload in exactly this message format. It is valid until `work` settles.
+   * Calls `work` with an object's payload. It is valid until `work` settles.
    *
-   * @throws FreedError, ObjectLostError; ObjectNotFoundError if this node's copy has an earlier format
+   * @throws FreedError, ObjectLostError; ObjectNotFoundError if this node's copy has another message format
    */
-  async read(ref: ObjectRef, work: (payload: Payload) => Promise<void>, format = 1): Promise<void> {
+  async read(ref: ObjectRef, work: (payload: Payload) => Promise<void>, format: number): Promise<void> {
     const isOnDisk = inspectorOf(this.#store).objectInfo(ref)?.state === "spilled";
-    const file = isOnDisk ? await this.#openOrRestore(ref, format) : undefined;
+    const file = isOnDisk ? await this.#openOrRestore(ref) : undefined;
     const workIfSame = async (stored: number, payload: Payload) => {
-      if (stored < format) throw new ObjectNotFoundError(`this node has the object in format ${stored}`);
+      if (stored !== format) throw new ObjectNotFoundError(`this node has the object in format ${stored}`);
       await work(payload);
     };
     if (file !== undefined) return await workIfSame(file.format, file).finally(() => file.close());
-    await this.#withConverted(ref, format, ({ inband, buffers }) => workIfSame(formatOf(inband), [inband, ...buffers]));
-  }
-
-  // `finish` also releases the value's refs, which would retain the parts of old versions until a garbage collection.
-  async #withConverted<R>(ref: ObjectRef, format: number, work: (value: EncodedValue) => R | Promise<R>): Promise<R> {
     const lease = this.#store.lease(ref);
     try {
-      return await work(await this.#conversions.of(ref, lease.value as EncodedValue, format));
+      const { inband, buffers } = lease.value as EncodedValue;
+      await workIfSame(formatOf(inband), [inband, ...buffers]);
     } finally {
+      // This also releases the value's refs, which would retain the parts of old versions until a garbage collection.
       lease.finish();
     }
   }
 
-  async #describe(ref: ObjectRef, format: number, deadline: number, attempts = MAX_ATTEMPTS): Promise<ObjectAnswer> {
+  async #describe(ref: ObjectRef, deadline: number, attempts = MAX_ATTEMPTS): Promise<ObjectAnswer> {
     try {
       const info = inspectorOf(this.#store).objectInfo(ref);
       if (info !== undefined && info.references > MAX_REFERENCES)
         return { state: "failed", reason: `it has over ${MAX_REFERENCES} refs: split it into several containers` };
-      const isSpilled = info?.state === "spilled";
-      const ready = isSpilled ? undefined : this.#describeAsStored(ref, format);
-      if (ready !== undefined) return ready;
-      // If the disk read or the conversion is too slow, report "unsealed" so that the peer retries.
+      if (info?.state !== "spilled") return this.#describeInMemory(ref);
+      // If the disk read is too slow, report "unsealed" so that the peer retries.
       if (now() >= deadline) return { state: "unsealed" };
-      const slow = isSpilled ? this.#describeSpilled(ref, format) : this.#describeConverted(ref, format);
-      return (await race(slow, { timeoutMs: deadline - now() })) ?? { state: "unsealed" };
+      return (await race(this.#describeSpilled(ref), { timeoutMs: deadline - now() })) ?? { state: "unsealed" };
     } catch (error) {
       if (error instanceof FreedError) return { state: "freed" };
       if (error instanceof NotSealedError) return { state: "unsealed" };
       if (error instanceof ObjectLostError || error instanceof StoreDestroyedError) return { state: "lost" };
       // The object was spilled, or its file compacted, since its state was read. Reading the new file needs no room.
-      if (error instanceof StoreFullError && attempts > 1)
-        return await this.#describe(ref, format, deadline, attempts - 1);
+      if (error instanceof StoreFullError && attempts > 1) return await this.#describe(ref, deadline, attempts - 1);
       // Let the peer retry for a while, because the lock's holder may be resumed.
       const lock = gateOf(this.#store);
       if (lock.catches(error) && lock.stuckMs < timeouts.lockedStoreMs) return { state: "unsealed" };
@@ -140,30 +128,21 @@ export class ObjectReader {
     }
   }
 
-  // Returns undefined if the object's message is of a later format.
-  #describeAsStored(ref: ObjectRef, format: number): ObjectAnswer | undefined {
+  #describeInMemory(ref: ObjectRef): ObjectAnswer {
     const lease = this.#store.lease(ref);
     try {
-      const value = lease.value as EncodedValue;
-      return formatOf(value.inband) > format ? undefined : this.#describeValue(value);
+      const { inband, buffers, references } = lease.value as EncodedValue;
+      const pieces = [inband, ...buffers];
+      const lengths = pieces.map(({ length }) => length);
+      return this.#answer(lengths, formatOf(inband), references, isInline(lengths) ? Buffer.concat(pieces) : undefined);
     } finally {
       lease.finish();
     }
   }
 
-  #describeConverted(ref: ObjectRef, format: number): Promise<ObjectAnswer> {
-    return this.#withConverted(ref, format, value => this.#describeValue(value));
-  }
-
-  #describeValue({ inband, buffers, references }: EncodedValue): ObjectAnswer {
-    const pieces = [inband, ...buffers];
-    const lengths = pieces.map(({ length }) => length);
-    return this.#answer(lengths, formatOf(inband), references, isInline(lengths) ? Buffer.concat(pieces) : undefined);
-  }
-
-  async #describeSpilled(ref: ObjectRef, format: number): Promise<ObjectAnswer> {
-    const file = await this.#openOrRestore(ref, format);
-    if (file === undefined) return this.#describeAsStored(ref, format) ?? (await this.#describeConverted(ref, format));
+  async #describeSpilled(ref: ObjectRef): Promise<ObjectAnswer> {
+    const file = await this.#openOrRestore(ref);
+    if (file === undefined) return this.#describeInMemory(ref);
     try {
       const { lengths, references } = file;
       const payload = isInline(lengths) ? Buffer.concat(await Array.fromAsync(file.chunks(0))) : undefined;
@@ -173,11 +152,11 @@ export class ObjectReader {
     }
   }
 
-  // Returns an object's spill file if it is intact and needs no conversion. Otherwise restores the object to memory and
-  // returns undefined. If the file is damaged, the restore marks the object as lost and throws.
-  async #openOrRestore(ref: ObjectRef, format: number): Promise<SpilledFile | undefined> {
+  // Returns an object's spill file if it is intact. Otherwise restores the object to memory and returns undefined.
+  // If the file is damaged, the restore marks the object as lost and throws.
+  async #openOrRestore(ref: ObjectRef): Promise<SpilledFile | undefined> {
     const file = await nodeAccessOf(this.#store).openSpilled(ref);
-    if (file !== undefined && file.format <= format && (await this.#isIntact(ref, file))) return file;
+    if (file !== undefined && (await this.#isIntact(ref, file))) return file;
     await file?.close();
     // Restore asynchronously: leasing a spilled object would block the event loop during the read.
     await this.#exported.restoring(ref, () => this.#store.get(ref));

@@ -33,10 +33,10 @@ export class ObjectService {
   /** Describes objects to a peer and records its references to them. */
   async describe(peer: string, body: unknown): Promise<PackedAnswers> {
     const { store, exported, moved, ready, reader, traffic } = this.#deps;
-    const { refs, at, format = 1 } = checkObjectsRequest(body);
+    const { refs, at } = checkObjectsRequest(body);
     // Record the peer's references to objects created on this node. Those are the refs with a nonzero slot.
     exported.add(peer, at, withKnownSlots(refs));
-    const answers = await reader.describe(refs, format);
+    const answers = await reader.describe(refs);
     traffic.addSent(peer, answers.payload.length);
     const early: ObjectRef[] = [];
     let i = -1;
@@ -48,17 +48,15 @@ export class ObjectService {
         Object.assign(object, { isResult: true });
       const contained = refsHomedAt(nodeAccessOf(store).number!, object.references);
       exported.add(peer, at, contained);
-      if (object.format === ENVELOPE_FORMAT && object.references.length > 0) {
-        exported.markVersion(refIn(refs, i));
-        forEachRef(contained, ref => exported.markVersion(ref));
-      }
+      if (object.references.length > 0) exported.announceEnd(refIn(refs, i));
+      if (object.format === ENVELOPE_FORMAT) forEachRef(contained, ref => exported.announceEnd(ref));
       traffic.addSent(peer, object.payload?.length ?? 0);
     }
     if (early.length > 0) ready.add(peer, early);
     return answers;
   }
 
-  /** Frees local copies of objects that were freed on their home node, and evicts unused copies of old versions. */
+  /** Frees local copies of objects that were freed on their home node, and evicts unused copies of those that have ended. */
   free(peer: string, body: unknown): void {
     const { store } = this.#deps;
     const { refs, ended = [] } = checkRefsMessage(body);

@@ -43,7 +43,7 @@ export class ReadyNotices {
     try {
       while (pending.length > 0 && this.#peers.isAlive(node)) {
         const timeoutMs = Math.max(0, deadline - now());
-        const found = await this.#store.wait(pending, { count: 1, timeoutMs, signal });
+        const found = await this.#store.wait(pending, { count: 1, timeout: timeoutMs, signal });
         if (found.ready.length === 0) break;
         pending = found.pending;
         for (const ref of found.ready) waiting.delete(refKey(ref));

@@ -21,11 +21,7 @@ export interface Member {
   readonly resources: Amounts;
   /** Why it cannot run any task of this node. */
   readonly problem?: string | undefined;
-  /** It runs another release, so its workers and resources are unknown. */
-  readonly isForeign?: boolean;
-  /** Whether the node can host other nodes' actors. Release 0.4 would run their jobs as ordinary tasks. */
-  readonly hostsActors?: boolean | undefined;
-  /** What its actors held a moment ago. Release 0.5 does not announce that. */
+  /** What its actors held a moment ago. */
   readonly actors?: readonly ActorShare[] | undefined;
 }
 
@@ -34,15 +30,15 @@ export type Offer = is.Shape<typeof isOffer>;
 export const isOffer = is.object({
   owner: is.string,
   id: is.count,
-  /** The name of the `Group`. Released nodes know the field by this name. */
+  /** The name of the `Group`. */
   lane: is.string,
   /** The highest priority in the group. */
   priority: is.number,
   cpus: is.optional(is.count),
   resources: is.optional(is.record(is.number)),
-  /** The tasks are queued for a busy node, so only an idle one should bid. Release 0.3 omits it. */
+  /** The tasks are queued for a busy node, so only an idle one should bid. */
   isOverflow: is.optional(is.boolean),
-  /** See `Group`. Release 0.5 ignores it. */
+  /** See `Group`. */
   isStuck: is.optional(is.boolean),
 });
 
@@ -54,11 +50,9 @@ export interface Grant {
   readonly client: number;
   readonly priority: number;
   readonly call: Pick<TaskCall, "options" | "stream">;
-  /** How many of the call's retries are used up. The host subtracts them, so that nodes of 0.3 respect the total too. */
+  /** How many of the call's retries are used up, if it has any. After a failed attempt, the runner returns the task. */
   readonly usedRetries?: number | undefined;
-  /** After a failed attempt, the runner returns the task instead of retrying it. Release 0.3 ignores this. */
-  readonly returnsOnFailure?: boolean | undefined;
-  /** The runner returns the task if it gets no slot in this time, because another node may have one. 0.3 omits it. */
+  /** The runner returns the task if it gets no slot in this time, because another node may have one. */
   readonly holdMs?: number | undefined;
 }
 
@@ -70,7 +64,7 @@ export interface Grant {
  * - `interrupted`: it stopped while the task was running.
  * - `unfetched`: it cannot fetch the task's arguments.
  * - `lost`: the same, for a retry of a task that has already started there.
- * - `failed`: its attempt has failed, and the grant has `returnsOnFailure`.
+ * - `failed`: its attempt has failed, and it has retries left.
  */
 export type ReturnReason = "unstarted" | "refused" | "interrupted" | "unfetched" | "lost" | "failed";
 
@@ -79,7 +73,7 @@ export type Message =
   // From the runner.
   /**
    * A bid for `room` tasks of the group `lane`. A `room` of 0 only reports that the runner is busy, and gets no reply.
-   * `isCrowdedOut`, which earlier releases ignore, means that the runner has no room until one of its actors stops.
+   * `isCrowdedOut` means that the runner has no room until one of its actors stops.
    */
   | { type: "claim"; lane: string; offer: number; room: number; isCrowdedOut?: boolean | undefined }
   /** A generator has started, so the owner can fetch its values. */
@@ -94,7 +88,7 @@ export type Message =
   /** For the actor of a job. */
   | { type: "command"; number: number; body: unknown }
   | { type: "grant"; grants: readonly Grant[] }
-  /** `by` is the job's `cancelledBy`, which the hosts add and read. Earlier releases ignore it. */
+  /** `by` is the job's `cancelledBy`, which the hosts add and read. */
   | { type: "cancel"; number: number; by?: string | undefined }
   /** The owner expects no report. With `isKept`, the task goes on and its results are fetched like any object. */
   | { type: "forget"; number: number; isKept: boolean }
@@ -124,6 +118,8 @@ export interface Guest {
   readonly grant: Grant;
   readonly client: GuestClient;
   readonly since: number;
+  /** It came while the workers ran short tasks, so the node may have taken it without a slot for it. */
+  readonly isPrefetched: boolean;
   /** Assigned only by `moveGuest`. */
   state: GuestState;
   job: Job | undefined;
@@ -177,7 +173,7 @@ export type Event =
   | { type: "report"; guest: Guest; body: unknown; results?: unknown }
   | { type: "prepared"; guest: Guest }
   | { type: "scheduled"; guest: Guest; job: Job }
-  /** A generator with `returnsOnFailure` has stored its first value. */
+  /** A generator with retries has stored its first value. */
   | { type: "yielded"; guest: Guest }
   | { type: "finished"; guest: Guest; hasFailed: boolean; results: unknown }
   | { type: "rejected"; guest: Guest; reason: ReturnReason; detail: string }

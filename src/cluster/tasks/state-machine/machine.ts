@@ -1,4 +1,4 @@
-import { OFFER_DELAY_MS, PING_INTERVAL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
+import { OFFER_POLL_MS, PING_INTERVAL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
 import { accept, acknowledge, dialogWith, flush, isSilent, ping, send, supersedes } from "./dialogs.ts";
 import type { Effect, Event, Message, MessageOf } from "./events.ts";
 import { updateOffers } from "./offers.ts";
@@ -97,11 +97,13 @@ function dispatch(state: State): void {
     runner.moveActors(state);
   }
   runner.announceStreams(state);
+  for (const { dialog, bid } of state.receivedBids.splice(0))
+    if (state.dialogs.get(dialog.node) === dialog) owner.onBid(state, dialog, bid);
   updateSurplus(state);
   updateOffers(state);
   runner.pull(state);
   flush(state);
-  if (!state.locating.isEmpty || !state.arriving.isEmpty) state.wakeIn(OFFER_DELAY_MS);
+  if (!state.locating.isEmpty || !state.arriving.isEmpty) state.wakeIn(OFFER_POLL_MS);
   const { ready, light } = state.scheduler;
   if (state.guests.size > 0 && ready.size + light.size > 0) state.wakeIn(PREFETCH_HOLD_MS);
   const { tasks, guests, bidding, refusals, dialogs } = state;
@@ -184,7 +186,7 @@ const MESSAGE_HANDLERS: {
     dialog.silentMs = undefined;
     if (wasSilent) reroute(state);
   },
-  claim: owner.onBid,
+  claim: (state, dialog, bid) => state.receivedBids.push({ dialog, bid }),
   streaming: owner.onStreaming,
   done: owner.onDone,
   return: owner.onReturn,

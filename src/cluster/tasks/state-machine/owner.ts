@@ -1,7 +1,7 @@
 /** The owner's side: grants each attempt of its tasks once, and handles the reports. */
 
 import type { Job } from "../../../tasks/state-machine/job.ts";
-import { MODULE_REFUSAL_TTL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
+import { MODULE_REFUSAL_TTL_MS, OFFER_POLL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
 import { send } from "./dialogs.ts";
 import type { Grant, MessageOf } from "./events.ts";
 import { Failures } from "./failures.ts";
@@ -85,10 +85,14 @@ export function onBid(state: State, dialog: Dialog, bid: MessageOf<"claim">): vo
   const jobs: Job[] = [];
   // An undeliverable grant would count as a lost attempt, so grant no tasks until the runner has acknowledged a batch.
   const count = dialog.isConfirmed ? Math.min(room, MAX_BID) : 0;
+  let isPassedOver = false;
   for (const job of waiting?.take(2 * MAX_BID) ?? []) {
     if (jobs.length === count) break;
     if (canTake(state, member, job)) jobs.push(job);
+    else isPassedOver = true;
   }
+  // The node would read the next offer too, and bid in vain again.
+  if (surplus !== undefined && isPassedOver && jobs.length === 0) state.surplusAt = state.now + OFFER_POLL_MS;
   const grants = jobs.map(job => grant(state, dialog, job));
   // A node whose bid is filled keeps its offer. An offer from a shared stream is reposted for the other readers.
   const isKept = jobs.length === room && group?.offers.get(offer)?.stream === nodeStream(dialog.node);
@@ -123,8 +127,7 @@ function grant(state: State, dialog: Dialog, job: Job): Grant {
   const { number, owner: client, priority, call, retriesLeft } = job;
   const granted = { number, client, priority, call, holdMs: holdMsOf(state, task) };
   if (call.options.retries === 0) return granted;
-  const usedRetries = call.options.retries - retriesLeft;
-  return { ...granted, usedRetries, returnsOnFailure: true };
+  return { ...granted, usedRetries: call.options.retries - retriesLeft };
 }
 
 function holdMsOf(state: State, { job, holdMs }: Task): number | undefined {

@@ -2,7 +2,7 @@
 
 import { isPlain, type Job } from "../../../tasks/state-machine/job.ts";
 import { TOLERANCE } from "../../../tasks/state-machine/resources.ts";
-import { ARGUMENT_ARRIVAL_MS, BUSY_NODE_TURN_MS, OFFER_DELAY_MS } from "../../timeouts.ts";
+import { ARGUMENT_ARRIVAL_MS, BUSY_NODE_TURN_MS } from "../../timeouts.ts";
 import type { Guest, Requirements } from "./events.ts";
 import { isSurplus, type OpenOffer, type State } from "./state.ts";
 
@@ -53,9 +53,14 @@ export function freeRoom(state: State, { cpus = 1, resources = {} }: Requirement
   return Math.max(0, Math.floor(room));
 }
 
-/** Whether this node may take other nodes' surplus. It first stays idle briefly, in case a local task needs a slot. */
-export function isIdle({ idleSince, isHelping, now }: State): boolean {
-  return now - idleSince >= (isHelping ? 0 : OFFER_DELAY_MS);
+/** Whether this node may take other nodes' surplus. It makes no bids while its own jobs wait for space. */
+export function isIdle(state: State): boolean {
+  return freeSlots(state) > 0 && state.scheduler.firstThrottled === undefined;
+}
+
+/** Whether a worker gets tasks in advance, because its last ones were short. */
+export function isPrefetching({ scheduler }: State): boolean {
+  return scheduler.workers.values().some(({ ahead }) => ahead > 1);
 }
 
 /** The number of tasks to bid for. */
@@ -63,8 +68,8 @@ export function roomFor(state: State, { offer, since }: OpenOffer): number {
   // A throttled job shows that the limit on input bytes is used up.
   if (state.scheduler.firstThrottled !== undefined || state.slots === 0) return 0;
   const cpus = slotsOf(offer);
-  if (isSurplus(offer) && cpus > 0 && !isIdle(state)) return 0;
   let slots = freeSlots(state);
+  if (isSurplus(offer) && cpus > 0 && slots <= 0) return 0;
   // Bid even when busy once the offer is old enough, or tasks that need this node would starve behind local ones.
   if (slots < cpus && !isSurplus(offer) && state.now - since >= BUSY_NODE_TURN_MS) slots = slotsForTurn(state, cpus);
   const taken = state.guests.size + reserved(state, () => 1);

@@ -65,12 +65,11 @@ function isCapable(state: State, member: Member, job: Job): boolean {
 }
 
 // Why waiting for a node is pointless, whatever its resources.
-function obstacleOf(state: State, { id, problem, isActive, hostsActors }: Member, { call }: Job): string | undefined {
+function obstacleOf(state: State, { id, problem, isActive }: Member, { call }: Job): string | undefined {
   // This node lacks the source of a module that it runs from another node's bundle.
   if (call.file !== undefined) return "the task's module is a bundle from another node, which cannot be passed on";
   if (state.problem !== undefined) return `this node exchanges no tasks, because ${state.problem}`;
   if (isActive && isSilent(state, id, state.config.lostMs)) return "it and this node cannot reach each other";
-  if (call.actor !== undefined && !hostsActors) return problem ?? "its release cannot host the actors of other nodes";
   return problem ?? state.refusals.get(codeOf(call))?.get(id)?.why;
 }
 
@@ -181,7 +180,7 @@ function noNodeFor(state: State, job: Job): string {
   const { options } = job.call;
   const needs = `${job.call.actor ? "Actor" : "Task"} "${job.call.task}" needs ${needsOf(job)}`;
   const reasons = [...state.members.values()]
-    .filter(({ isForeign, workers, resources }) => isForeign || fits({ workers: workers || 1, resources }, options))
+    .filter(({ workers, resources }) => fits({ workers: workers || 1, resources }, options))
     .slice(0, MAX_EXPLAINED_NODES)
     .map(member => `Node ${member.name} cannot run it: ${obstacleOf(state, member, job)}.`);
   if (reasons.length > 0) return `${reasons.join(" ")} ${needs}, which no other live node has.`;

@@ -2,7 +2,7 @@
 
 import { isFinal, type Job } from "../../../tasks/state-machine/job.ts";
 import { blockersOf, TOLERANCE } from "../../../tasks/state-machine/resources.ts";
-import { OFFER_DELAY_MS, OFFER_TTL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
+import { OFFER_POLL_MS, OFFER_TTL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
 import { dialogWith, send } from "./dialogs.ts";
 import {
   type Grant,
@@ -14,7 +14,7 @@ import {
   type ReturnReason,
 } from "./events.ts";
 import { retract } from "./offers.ts";
-import { freeAmount, freeSlots, isIdle, roomFor } from "./room.ts";
+import { freeAmount, isIdle, isPrefetching, roomFor } from "./room.ts";
 import { fits, isAvailable } from "./routing.ts";
 import {
   ANY_STREAM,
@@ -33,6 +33,8 @@ export function onOffers(state: State, stream: string, offers: readonly Offer[])
     if (offer.owner === state.config.node) {
       const group = state.surpluses.get(offer.lane);
       if (group !== undefined) retract(state, group, offer.id);
+      // A busy node goes on reading the stream of a free resource, so it could get the replacement too.
+      if (stream !== ANY_STREAM) state.surplusAt = state.now + OFFER_POLL_MS;
       continue;
     }
     const key = keyOf(offer);
@@ -56,16 +58,12 @@ export function pull(state: State): void {
     state.openOffers.clear();
     return;
   }
-  // A node whose own jobs wait for space makes no bids, and would only read the offers for those jobs.
-  const hasRoom = freeSlots(state) > 0 && state.scheduler.firstThrottled === undefined;
-  state.idleSince = hasRoom ? Math.min(state.idleSince, state.now) : Number.POSITIVE_INFINITY;
   if (state.openOffers.size > 0) placeBids(state);
   // A node always reads its own stream, to tell the owners when it is busy.
   read(state, nodeStream(state.config.node));
   for (const name in state.resources)
     if (freeAmount(state, name) > 2 * TOLERANCE * state.resources[name]!) read(state, resourceStream(name));
   if (isIdle(state)) read(state, ANY_STREAM);
-  else if (state.idleSince <= state.now && !state.reading.has(ANY_STREAM)) state.wakeIn(OFFER_DELAY_MS);
 }
 
 function placeBids(state: State): void {
@@ -89,9 +87,8 @@ function placeBids(state: State): void {
     if (room === 0) continue;
     dialog.bids.push({ open, room, since: state.now });
     state.bidding.add(dialog);
-    state.isHelping = isSurplus(open.offer);
   }
-  if (state.openOffers.size > 0) state.wakeIn(OFFER_DELAY_MS);
+  if (state.openOffers.size > 0) state.wakeIn(OFFER_POLL_MS);
 }
 
 function read(state: State, stream: string): void {
@@ -117,9 +114,10 @@ export function onGrant(state: State, dialog: Dialog, { grants }: MessageOf<"gra
     return;
   }
   const newClient = (number: number) => ({ owner: dialog.node, number, guestCount: 0, hasEnded: false });
+  const isPrefetched = isPrefetching(state);
   for (const grant of grants) {
     const client = dialog.clients.getOrInsertComputed(grant.client, newClient);
-    const guest: Guest = { grant, client, since: state.now, state: "arriving", job: undefined };
+    const guest: Guest = { grant, client, since: state.now, state: "arriving", job: undefined, isPrefetched };
     client.guestCount++;
     dialog.guests.set(grant.number, guest);
     state.guests.add(guest);
@@ -194,7 +192,7 @@ export function onFailed(state: State, job: Job): void {
   const guest = state.guests.values().find(other => other.job === job);
   // An attempt that was killed because of another job uses no retry, and is not counted against this node.
   const hasFailed = job.state === "delayed" && job.retriesLeft < job.call.options.retries;
-  if (hasFailed && guest?.state === "scheduled" && guest.grant.returnsOnFailure) giveBack(state, [guest], "failed");
+  if (hasFailed && guest?.state === "scheduled") giveBack(state, [guest], "failed");
 }
 
 /** Returns guests of one owner, in the order in which they were granted. */
@@ -227,10 +225,12 @@ export function giveBackUnstarted(state: State): void {
   const { resources, usedSlots } = state.scheduler;
   // Moving is pointless if a slot is free here, or if this node's own surplus is already on offer to all others.
   const mayMove = usedSlots >= state.slots && state.surpluses.get(PLAIN_SURPLUS)?.nodes.length !== state.members.size;
-  const isStale = ({ job, since, grant }: Guest, index: number) => {
+  const hasSlowedDown = !isPrefetching(state);
+  const isStale = ({ job, since, grant, isPrefetched }: Guest, index: number) => {
     if (job?.state !== "ready" && job?.state !== "throttled") return false;
     if (state.scheduler.isCrowdedOut(job.call.options)) return state.now - since >= PREFETCH_HOLD_MS;
     if (job.state === "throttled") return false;
+    if (mayMove && isPrefetched && hasSlowedDown && grant.holdMs !== undefined) return true;
     if (index >= state.slots || !resources.fits(job)) return state.now - since >= PREFETCH_HOLD_MS;
     return mayMove && state.now - since >= (grant.holdMs ?? Number.POSITIVE_INFINITY);
   };
@@ -251,7 +251,7 @@ export function giveBackUnstarted(state: State): void {
 
 /** Asks the actors on a draining node to move. An actor that fits beside no other node's actors stays. */
 export function moveActors(state: State): void {
-  const hosts = [...state.members.values()].filter(member => member.hostsActors && isAvailable(state, member));
+  const hosts = [...state.members.values()].filter(member => isAvailable(state, member));
   for (const guest of state.guests) {
     if (!isHosting(guest) || state.moves.has(guest) || !guest.job!.call.actor!.mayMove?.()) continue;
     const { options } = guest.grant.call;

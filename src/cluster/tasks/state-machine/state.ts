@@ -2,7 +2,7 @@ import type { Job } from "../../../tasks/state-machine/job.ts";
 import { JobQueue } from "../../../tasks/state-machine/job-queue.ts";
 import { type Amounts, Resources } from "../../../tasks/state-machine/resources.ts";
 import type { State as Scheduler } from "../../../tasks/state-machine/state.ts";
-import type { Batch, Effect, Guest, GuestClient, Member, Message, Offer, Requirements } from "./events.ts";
+import type { Batch, Effect, Guest, GuestClient, Member, Message, MessageOf, Offer, Requirements } from "./events.ts";
 import type { Failures } from "./failures.ts";
 import { Sequencer } from "./sequencer.ts";
 
@@ -27,7 +27,7 @@ export const ANY_STREAM = "any";
 export const nodeStream = (node: string): string => `node:${node}`;
 export const resourceStream = (name: string): string => `resource:${name}`;
 
-/** The name of the surplus of jobs without requirements, which is also how release 0.3 recognizes it. */
+/** The name of the surplus of jobs without requirements. */
 export const PLAIN_SURPLUS = "";
 
 export function surplusName({ call: { options } }: Job): string {
@@ -35,8 +35,7 @@ export function surplusName({ call: { options } }: Job): string {
   return cpus === undefined && resources === undefined ? PLAIN_SURPLUS : JSON.stringify([cpus, resources]);
 }
 
-export const isSurplus = (offer: Offer): boolean =>
-  !offer.isStuck && (offer.isOverflow ?? offer.lane === PLAIN_SURPLUS);
+export const isSurplus = (offer: Offer): boolean => !offer.isStuck && offer.isOverflow === true;
 
 /**
  * The states of a task that this node owns, each with the states that may follow it.
@@ -164,9 +163,11 @@ export class State {
   readonly locating = new Sequencer<number, Task>();
   readonly parked = new Set<Task>();
   readonly groups = new Map<string, Group>();
+  /** Answered at the next dispatch, when the results that came with them have made their dependents ready. */
+  readonly receivedBids: { readonly dialog: Dialog; readonly bid: MessageOf<"claim"> }[] = [];
   /** By `surplusName`. These groups hold no tasks, but represent jobs that wait for a busy node and could move. */
   readonly surpluses = new Map<string, Group>();
-  /** When the surplus is next examined. */
+  /** The earliest time at which the surplus is examined again. */
   surplusAt = 0;
   /** Why nodes have refused a version of a module, by `codeOf` and node. */
   readonly refusals = new Map<string, Map<string, { readonly why: string; readonly until: number }>>();
@@ -194,10 +195,6 @@ export class State {
   readonly moves = new Map<Guest, string>();
   /** The size of the last grant if it filled its bid, and otherwise 0. */
   lastGrantSize = 0;
-  /** Since when a slot has been free. */
-  idleSince = Number.POSITIVE_INFINITY;
-  /** The last bid was for the surplus of another node. */
-  isHelping = false;
 
   /** The time and the effects of the current event. */
   now = 0;

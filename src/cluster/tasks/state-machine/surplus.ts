@@ -1,7 +1,7 @@
 /** Offers the jobs that wait for a busy node, this one included, to the idle nodes that can run them. */
 
 import type { Job } from "../../../tasks/state-machine/job.ts";
-import { OFFER_DELAY_MS } from "../../timeouts.ts";
+import { OFFER_POLL_MS } from "../../timeouts.ts";
 import { MAX_OFFERS, retract, updateWindow } from "./offers.ts";
 import { freeRoom } from "./room.ts";
 import { canRunHere, canTake, fits, giveToScheduler, isAvailable, isMovable, requirementsOf } from "./routing.ts";
@@ -12,6 +12,9 @@ const MAX_SCANNED_JOBS = 1024;
 
 /** Maximum queues and groups scanned. In the worst case, every job has different requirements and its own queue. */
 const MAX_SCANNED_QUEUES = 256;
+
+/** Short queues are scanned at every dispatch. Longer ones get a pause of 1 ms for this many jobs and nodes. */
+const SCANNED_PER_MS = 100;
 
 /** How many surpluses, each with its own requirements, are offered at a time. */
 const MAX_OFFERED_GROUPS = 16;
@@ -36,28 +39,28 @@ export function updateSurplus(state: State): void {
     for (const group of surpluses.values()) remove(state, group);
     return;
   }
-  if (now >= state.surplusAt) {
-    state.surplusAt = now + OFFER_DELAY_MS;
-    const backlogs = backlogsOf(state);
-    for (const group of surpluses.values()) if (!backlogs.has(group.name)) remove(state, group);
-    // Take back from only one backlog per round, because `freeRoom` is outdated until the scheduler has those jobs.
-    backlogs.values().some(backlog => takeBack(state, backlog));
-    let offered = 0;
-    for (const [name, backlog] of backlogs) {
-      const group = surpluses.getOrInsertComputed(
-        name,
-        () => new Group(name, requirementsOf(backlog.sample), [], false),
-      );
-      group.busySince = backlog.queues.length > 0 ? Math.min(group.busySince, now) : Number.POSITIVE_INFINITY;
-      group.isStuck = backlog.queues.length > 0 && state.scheduler.isCrowdedOut(group.requirements);
-      offer(state, group, offered < MAX_OFFERED_GROUPS ? jobsOf(state, group, backlog) : Iterator.from([]));
-      if (group.nodes.length > 0) offered++;
-    }
+  if (now < state.surplusAt) {
+    state.wakeIn(state.surplusAt - now);
+    return;
   }
-  state.wakeIn(state.surplusAt - now);
+  const size = ready.size + light.size + throttled.size + state.tasks.size + state.members.size;
+  state.surplusAt = now + Math.min(OFFER_POLL_MS, Math.floor(size / SCANNED_PER_MS));
+  state.wakeIn(OFFER_POLL_MS);
+  const backlogs = backlogsOf(state);
+  for (const group of surpluses.values()) if (!backlogs.has(group.name)) remove(state, group);
+  // Take back from only one backlog per round, because `freeRoom` is outdated until the scheduler has those jobs.
+  backlogs.values().some(backlog => takeBack(state, backlog));
+  let offered = 0;
+  for (const [name, backlog] of backlogs) {
+    const group = surpluses.getOrInsertComputed(name, () => new Group(name, requirementsOf(backlog.sample), [], false));
+    group.busySince = backlog.queues.length > 0 ? Math.min(group.busySince, now) : Number.POSITIVE_INFINITY;
+    group.isStuck = backlog.queues.length > 0 && state.scheduler.isCrowdedOut(group.requirements);
+    offer(state, group, offered < MAX_OFFERED_GROUPS ? jobsOf(state, group, backlog) : Iterator.from([]));
+    if (group.nodes.length > 0) offered++;
+  }
 }
 
-/** The jobs behind one entry of `State.surpluses`: they have waited for a while, and could run elsewhere. */
+/** The jobs behind one entry of `State.surpluses`: they wait for a busy node, and could run elsewhere. */
 export function surplusJobs(state: State, group: Group): IteratorObject<Job> | undefined {
   const backlog = backlogsOf(state).get(group.name);
   return backlog && jobsOf(state, group, backlog);
@@ -91,20 +94,23 @@ function* jobsOf(state: State, { name, busySince }: Group, backlog: Backlog): Ge
   const isStuck = state.scheduler.isCrowdedOut(backlog.sample.call.options);
   const mayLeave = (job: Job) => (isStuck ? !job.call.isGuest : isMovable(state, job) && !state.failedFetches.has(job));
   for (const queue of backlog.queues)
-    for (const job of overdue(queue(), state.now - busySince)) if (mayLeave(job) && !state.tasks.has(job)) yield job;
+    for (const job of overdue(state, queue(), busySince)) if (mayLeave(job) && !state.tasks.has(job)) yield job;
 }
 
 function* preferringOthers(state: State, { groups }: Backlog): Generator<Job> {
-  for (const { busySince, jobs } of groups) yield* overdue(jobs.plainJobs(), state.now - busySince);
+  for (const { busySince, jobs } of groups) yield* overdue(state, jobs.plainJobs(), busySince);
 }
 
-// Yields the jobs that have waited long enough to justify transferring their arguments. `waitedMs` is how long their
-// queue has been non-empty.
-function* overdue(jobs: IteratorObject<Job>, waitedMs: number): Generator<Job> {
-  const maxBytes = (waitedMs - OFFER_DELAY_MS) * TRANSFER_BYTES_PER_MS;
-  if (maxBytes < 0) return;
-  for (const job of jobs.take(MAX_SCANNED_JOBS))
-    if ((job.call.sizes?.reduce((sum, bytes) => sum + bytes, 0) ?? 0) <= maxBytes) yield job;
+// Yields the jobs that have waited long enough to justify transferring their arguments, and requests a tick for the
+// others. Their queue has not been empty since `busySince`.
+function* overdue(state: State, jobs: IteratorObject<Job>, busySince: number): Generator<Job> {
+  if (busySince > state.now) return;
+  for (const job of jobs.take(MAX_SCANNED_JOBS)) {
+    const bytes = job.call.sizes?.reduce((sum, size) => sum + size, 0) ?? 0;
+    const leftMs = busySince + Math.floor(bytes / TRANSFER_BYTES_PER_MS) - state.now;
+    if (leftMs <= 0) yield job;
+    else state.wakeIn(leftMs);
+  }
 }
 
 // Moves jobs that are waiting for another node to the local scheduler, if it has room. Returns whether any moved.
