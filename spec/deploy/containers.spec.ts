@@ -17,7 +17,7 @@ import { root } from "../../scripts/paths.ts";
 import { compileBinary } from "../../scripts/release/executable.ts";
 import type { TargetName } from "../../scripts/release/prebuild.ts";
 import { directoryProgram } from "../../scripts/tools/redis.ts";
-import { hostTarget, targetName } from "../../src/native/platform.ts";
+import { targetName } from "../../src/native/platform.ts";
 import { selfSigned, withoutOpenssl } from "../support/certificate.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { type Host, TestNetwork } from "../support/network.ts";
@@ -68,7 +68,7 @@ describe.skipIf(withoutContainers)("in a container", () => {
     const [copy, binary] = [join(folder.path, "package"), join(folder.path, "plasmid")];
     copyPackage(copy);
     symlinkSync(join(root, "node_modules"), join(copy, "node_modules"));
-    await compileBinary(targetName(hostTarget()) as TargetName, copy, binary);
+    await compileBinary(targetName() as TargetName, copy, binary);
     rmSync(join(copy, "node_modules"));
     mkdirSync(join(copy, "node_modules"));
     const programs = { plasmid: binary, bun: process.execPath, "valkey-server": directoryProgram() };
@@ -306,9 +306,5 @@ describe.skipIf(withoutContainers)("in a container", () => {
     expect(await server.stop()).toBe(0);
     const read = 'const { text, bytes } = await node.get("a", { anywhere: true }); console.log(text, bytes.at(-1));';
     expect(await staying.exec(node, bun(`${connect} ${read}`))).toBe("kept 7");
-
-    const onIpv4 = podOf("plasmid-1").start({ ...node, args: [...node.args!, "--listen=0.0.0.0:7420"] }, ENTRYPOINT);
-    await onIpv4.printed('"ready"');
-    expect(onIpv4.output.includes("accepts only IPv4")).toBe(family === "IPv6");
   });
 });

@@ -1,7 +1,7 @@
 /** Tasks for the tests of the server's record of recent tasks. */
 import { existsSync } from "node:fs";
 import { writeAll } from "../../src/base/system/write-all.ts";
-import { actor, task } from "../tasks/package.ts";
+import { actor, task, taskContext } from "../tasks/package.ts";
 
 /** Prints its lines, the last one as a warning. Then it waits for a time or for a file, and throws if `error` is set. */
 export const chatty = task(import.meta, "chatty", async (lines: string[], error?: string, wait?: number | string) => {
@@ -27,3 +27,36 @@ export const RawWriter = actor(
     }
   },
 );
+
+function throwChain(): never {
+  const refused = new TypeError("<b>refused</b>", { cause: { code: "ECONNREFUSED" } });
+  throw new Error("no upload", { cause: new AggregateError([refused, new RangeError("too slow")], "no mirror") });
+}
+
+export const upload = task(import.meta, "upload", throwChain);
+
+export const Uploader = actor(
+  import.meta,
+  "Uploader",
+  class {
+    constructor(isBroken = false) {
+      if (isBroken) throwChain();
+    }
+    upload(): void {
+      throwChain();
+    }
+    ping(): void {}
+    /** Rejects when it is cancelled. */
+    hang(): Promise<void> {
+      const { signal } = taskContext()!;
+      return new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+    }
+    crash(): void {
+      process.exit(3);
+    }
+  },
+);
+
+/** Matches the text of the errors that `upload` and `Uploader` throw. */
+export const CHAIN =
+  /no upload.*Caused by: AggregateError: no mirror.*1 of 2: TypeError: <b>refused<\/b>.*ECONNREFUSED.*2 of 2: RangeError: too slow/s;

@@ -39,7 +39,7 @@ for (let i = 0; ; i++) {
   const wave = 1 + Math.sin(i / 40) * 0.7;
   for (let j = 0; j < 8 * wave; j++) {
     const name = `frames/${i % 500}/${j}`;
-    kept.push(store.put(new Uint8Array(60_000 * wave), { name, replace: true }));
+    kept.push(store.put(new Uint8Array(60_000 * wave), { name, replace: true, pin: false }));
   }
   kept.splice(0, kept.length - 600);
   if (i % 3 === 0) store.peek(kept[0]!);

@@ -3,6 +3,8 @@ import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { testRoot } from "../../scripts/support/leftovers.ts";
 import { ownBytes } from "../../scripts/support/own-bytes.ts";
+import { RELEASE_HEADER } from "../../src/tasks/protocol/messages.ts";
+import { OWN_RELEASE } from "../../src/tasks/protocol/release.ts";
 import { LONG_HANG_MS, waitForChild } from "../support/child-output.ts";
 
 /** A folder for the stores of a test, which is removed with all that is in it. */
@@ -94,3 +96,6 @@ export class ServeProcess implements AsyncDisposable {
     await this.child.exited;
   }
 }
+
+/** The header with which a task client of this release introduces itself. */
+export const AS_CLIENT = { [RELEASE_HEADER]: `${OWN_RELEASE.sharing} ${OWN_RELEASE.release} ${process.pid}` };

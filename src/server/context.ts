@@ -22,6 +22,8 @@ export interface ServerContext {
   readonly feeds: EventFeeds;
   readonly housekeeping: Housekeeping;
   readonly startedMs: number;
+  /** Identifies this run of the server. */
+  readonly run: string;
   readonly tasks: ServedTasks;
   /** The cluster node, once the server has joined a cluster. */
   node: NodeService | undefined;

@@ -2,11 +2,10 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { getCACertificates } from "node:tls";
-import { parseDirectoryUrl } from "../cluster/directory/url.ts";
+import { Directory } from "../cluster/directory/directory.ts";
 import { NodeService } from "../cluster/node-service.ts";
+import type { ClusterSettings } from "../cluster/settings.ts";
 import { taskRecordOf } from "../cluster/tasks/task-node.ts";
-import type { Converted } from "../copy/convert.ts";
-import type { ObjectRef } from "../object/ref.ts";
 import { directoryOf } from "../store/admin/directory.ts";
 import type { Listener } from "./http/listeners.ts";
 import { Tokens } from "./http/tokens.ts";
@@ -14,32 +13,30 @@ import type { Log } from "./process/log.ts";
 import { amountsOf, type ServeSettings } from "./settings/resolve.ts";
 import { SettingsError } from "./settings/settings-error.ts";
 
+/**
+ * Refuses to start without a secret, or beside nodes with another sharing number. Call it before the store is
+ * opened, because that takes it over from the previous release.
+ *
+ * @throws (rejects) SettingsError, VersionError, DirectoryUnavailableError
+ */
+export async function checkCanJoin(settings: ServeSettings): Promise<void> {
+  const { cluster, clusterName, advertise, listen, tlsCert } = settings;
+  nodeSecretOf(settings);
+  const address = `${tlsCert === undefined ? "http" : "https"}://${advertise ?? listen}`;
+  const { authority: ca, certificate: client } = readTlsFiles(settings);
+  await Directory.checkSharing({ url: cluster!, tls: { ca, client } }, clusterName, address);
+}
+
 /** Joins the configured cluster. Other nodes connect to `listener`. @throws SettingsError, DirectoryUnavailableError */
-export async function joinCluster(
-  settings: ServeSettings,
-  listener: Listener,
-  convert: (store: string, ref: ObjectRef, format: number) => Promise<Converted>,
-  log: Log,
-): Promise<NodeService> {
-  const { cluster, clusterName, clusterCa, clusterCert, clusterKey, nodeName, advertise, tokenFile } = settings;
-  const { nodeSecret } = new Tokens(tokenFile!);
-  if (nodeSecret === undefined) {
-    throw new SettingsError(
-      `${tokenFile} has no secret for the cluster: add a line "node SECRET", the same on all nodes`,
-    );
-  }
+export async function joinCluster(settings: ServeSettings, listener: Listener, log: Log): Promise<NodeService> {
+  const { cluster, clusterName, nodeName, advertise } = settings;
+  const nodeSecret = nodeSecretOf(settings);
   const [scheme, bound] = listener.address.split("//") as [string, string];
   const address = `${scheme}//${advertise ?? bound}`;
   // An IPv6 address with a zone is not a valid URL, and means nothing on another machine.
   if (/\/\/(0\.0\.0\.0|\[::\])/.test(address) || !URL.canParse(address)) {
     throw new SettingsError(`other nodes cannot reach ${address}: pass --advertise HOST:PORT`);
   }
-  if (bound.startsWith("0.0.0.0:") && advertise?.startsWith("["))
-    log.write("warning", {
-      reason: `${bound} accepts only IPv4, but ${advertise} is advertised: listen on [::] instead`,
-    });
-  const url = parseDirectoryUrl(cluster!);
-  if ("warning" in url) log.write("warning", { reason: url.warning });
   const [store] = settings.stores as [string];
   return await NodeService.start(
     store,
@@ -54,15 +51,33 @@ export async function joinCluster(
       ).toString(16),
       nodeTimeoutMs: settings.nodeTimeout && settings.nodeTimeout * 1000,
       logEvent: (event, details) => log.write(event, details),
-      convertInThread: (ref, format) => convert(store, ref, format),
       secret: nodeSecret,
       restartGraceMs: Math.ceil(settings.restartGrace * 1000),
-      ...(clusterCa !== undefined && { authority: readAuthorities(clusterCa) }),
-      ...(clusterCert !== undefined && { certificate: checkCertificate(clusterCert, clusterKey!) }),
+      ...readTlsFiles(settings),
       tasks: taskRecordOf(nodeSecret, settings.workers, amountsOf(settings.resources)),
     },
     (what, reason) => log.write(what, { reason: String(reason) }),
   );
+}
+
+/** @throws SettingsError */
+function nodeSecretOf({ tokenFile }: ServeSettings): string {
+  const { nodeSecret } = new Tokens(tokenFile!);
+  if (nodeSecret !== undefined) return nodeSecret;
+  throw new SettingsError(
+    `${tokenFile} has no secret for the cluster: add a line "node SECRET", with the same random value on all nodes`,
+  );
+}
+
+function readTlsFiles({
+  clusterCa,
+  clusterCert,
+  clusterKey,
+}: ServeSettings): Pick<ClusterSettings, "authority" | "certificate"> {
+  return {
+    ...(clusterCa !== undefined && { authority: readAuthorities(clusterCa) }),
+    ...(clusterCert !== undefined && { certificate: checkCertificate(clusterCert, clusterKey!) }),
+  };
 }
 
 /** Returns the file's certificates and the system's, because a TLS client that is given any trusts only those. */

@@ -12,13 +12,14 @@ import { sendContinue } from "./http/body.ts";
 import { authorize, checkSender, type Guard } from "./http/guard.ts";
 import { httpErrorOf, stoppingError } from "./http/http-error.ts";
 import { type Listener, listenOnSocket, listenOnTcp } from "./http/listeners.ts";
-import { checkFraming, normalizeTarget, stripBasePath } from "./http/message.ts";
-import { misspeltParameter } from "./http/misspelt.ts";
+import { checkAcceptEncoding, checkFraming, normalizeTarget, stripBasePath } from "./http/message.ts";
+import { checkParameters } from "./http/misspelt.ts";
 import { openApi } from "./http/openapi.ts";
+import { checkRun } from "./http/preconditions.ts";
 import { Router } from "./http/router.ts";
 import { sendError, sendJson } from "./http/send.ts";
 import { StallWatch } from "./http/stall-watch.ts";
-import { joinCluster } from "./joining.ts";
+import { checkCanJoin, joinCluster } from "./joining.ts";
 import { PAGE_ROUTES } from "./page/routes.ts";
 import type { Log } from "./process/log.ts";
 import { VERSION_INFO } from "./process/version.ts";
@@ -38,7 +39,7 @@ import { SettingsError } from "./settings/settings-error.ts";
 import { EventFeeds } from "./stores/event-feeds.ts";
 import { ServedStores } from "./stores/served-stores.ts";
 import { Snapshots } from "./stores/snapshots.ts";
-import { ServedTasks } from "./tasks/served-tasks.ts";
+import { checkModules, ServedTasks } from "./tasks/served-tasks.ts";
 
 const OPENAPI_ROUTE: ServerRoute = {
   method: "GET",
@@ -91,6 +92,7 @@ export class PlasmidServer {
       feeds: new EventFeeds(),
       housekeeping: new Housekeeping(settings, log),
       startedMs: Date.now(),
+      run: crypto.randomUUID(),
       node: undefined,
       drain: undefined,
       stopping: this.#stopping.signal,
@@ -100,10 +102,13 @@ export class PlasmidServer {
   /** Opens the stores, and listens. @throws SettingsError, and the errors of `Store.open` */
   static async start(settings: ServeSettings, log: Log, routes = ROUTES): Promise<PlasmidServer> {
     checkBasePath(settings.basePath, routes);
+    // Opening a store locks its earlier release out, so first check for what still runs that release.
+    checkModules(settings);
+    if (settings.cluster !== undefined) await checkCanJoin(settings);
     await loadArrow();
     const server = new PlasmidServer(settings, log, routes);
     try {
-      await server.#snapshots?.load();
+      await server.#snapshots?.load(settings.trustSnapshot);
       const handle = (guard: Guard) => server.#handler(guard);
       server.#listeners.push(await listenOnSocket(settings, handle));
       if (settings.listen !== undefined) {
@@ -112,12 +117,7 @@ export class PlasmidServer {
       const { housekeeping } = server.#context;
       housekeeping.start();
       if (settings.cluster !== undefined) {
-        const node = await joinCluster(
-          settings,
-          server.#listeners.at(-1)!,
-          housekeeping.convert.bind(housekeeping),
-          log,
-        );
+        const node = await joinCluster(settings, server.#listeners.at(-1)!, log);
         server.#context.node = node;
         server.#context.drain = new Drain(node, server.#context.tasks, (event, fields) => log.write(event, fields));
         const report = (what: string, reason: unknown) => log.write(what, { reason: String(reason) });
@@ -210,11 +210,12 @@ export class PlasmidServer {
           authorize(response, guard, route.access, route.isEndless);
           if (this.#stopping.signal.aborted) throw stoppingError();
         }
+        checkRun(request, this.#context.run);
         store = path.store;
         if (store !== undefined) this.#context.stores.checkLock(store);
         const call = { context: this.#context, request, response, path, query };
-        const misspelt = route.access === "write" ? misspeltParameter(match) : undefined;
-        if (misspelt !== undefined && !route.isAdditive?.(call)) throw misspelt;
+        checkParameters(match);
+        if (route.method === "GET") checkAcceptEncoding(request);
         // PUT handlers send 100 Continue themselves, after checking that the body fits.
         if (route.method !== "PUT") sendContinue(request);
         await route.handle(call);

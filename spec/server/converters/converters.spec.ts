@@ -12,10 +12,9 @@ import { connect } from "../../../src/rpc/connect.ts";
 import { checkRequestLine, readJsonLines } from "../../../src/rpc/json-lines.ts";
 import { CONVERTER_FLAG } from "../../../src/server/converters/converter-messages.ts";
 import { Converters } from "../../../src/server/converters/converters.ts";
-import { PROTOCOL_HEADER, TASK_PROTOCOL } from "../../../src/tasks/protocol/messages.ts";
 import { pauseOutsideLock } from "../../support/pause.ts";
 import { until } from "../../support/until.ts";
-import { ServeProcess, TestFolder } from "../serve.ts";
+import { AS_CLIENT, ServeProcess, TestFolder } from "../serve.ts";
 
 const OBJECTS = "/v1/stores/main/objects";
 const JSON_TYPE = "application/json";
@@ -63,7 +62,7 @@ function converters({ child: { pid } }: ServeProcess = server): number[] {
 async function stopConverter(): Promise<number> {
   for (const pid of converters()) process.kill(pid, "SIGKILL");
   await until(() => readFileSync(`/proc/${server.child.pid}/task/${server.child.pid}/children`, "utf8") === "");
-  expect((await put("records?replace", JSON_TYPE, recordsJson)).status).toBe(201);
+  expect((await put("records?replace", JSON_TYPE, recordsJson)).ok).toBe(true);
   const [pid] = converters();
   pauseOutsideLock(pid!, store);
   return pid!;
@@ -77,6 +76,11 @@ const long = "x".repeat(2 ** 20);
 store.put(SharedList.from([1, long]), { name: "list", pin: true });
 for (const name of ["set-in", "removed-from"])
   store.put(SharedMap.from([1, 2, 3, 4, 5, 6, 7, 8].map(key => [key, long + key])), { name, pin: "name" });
+const rows = Array.from({ length: 30_000 }, (_, id) => [id, { id, tags: Object.freeze([`tag ${id}`]) }] as const);
+const plainMap = SharedMap.from<number, unknown>(rows);
+store.put(plainMap, { name: "plain", pin: true });
+store.put(plainMap.with([[1, "changed"]]), { name: "layered", pin: true });
+store.put([SharedMap.from(rows), store.put(1)], { name: "with-ref", pin: true });
 
 test.each<[string, () => Promise<Response>, number]>([
   ["a GET of a table of tiny batches", () => server.fetch(`${OBJECTS}/batches`), 200],
@@ -85,13 +89,15 @@ test.each<[string, () => Promise<Response>, number]>([
   ["a PUT that rewrites a large map", () => put("set-in?entry=9", JSON_TYPE, "1"), 201],
   ["a DELETE that rewrites one", () => server.fetch(`${OBJECTS}/removed-from?entry=1`, { method: "DELETE" }), 204],
   ["a PUT of JSON", () => put("a?replace", JSON_TYPE, recordsJson), 201],
-  ["a PUT of a message", () => put("a?replace", MESSAGE, encode(records)), 201],
-  ["a PUT of a table", () => put("a?replace", "application/vnd.apache.arrow.stream", table), 201],
-  ["a PUT of a little gzip", () => put("a?replace", JSON_LINES, Bun.gzipSync("1\n")), 201],
+  ["a PUT of a message", () => put("a?replace", MESSAGE, encode(records)), 200],
+  ["a PUT of a table", () => put("a?replace", "application/vnd.apache.arrow.stream", table), 200],
+  ["a PUT of a little gzip", () => put("a?replace", JSON_LINES, Bun.gzipSync("1\n")), 200],
   ["a merge", () => put("map?key-field=id&merge", JSON_TYPE, recordsJson), 201],
-  ["a PUT of an entry", () => put("map?entry=1", JSON_TYPE, recordsJson), 201],
+  ["a PUT of an entry", () => put("map?entry=1", JSON_TYPE, recordsJson), 200],
   ["a GET of a large value", () => server.fetch(`${OBJECTS}/records`), 200],
   ["a GET of a large map", () => server.fetch(`${OBJECTS}/map`, { headers: { accept: JSON_TYPE } }), 200],
+  ["a GET of a map with layers", () => server.fetch(`${OBJECTS}/layered`), 200],
+  ["a GET of a map beside a ref", () => server.fetch(`${OBJECTS}/with-ref`), 200],
   ["a GET of a small value that repeats its parts", () => server.fetch(`${OBJECTS}/repeated`), 200],
   ["a DELETE in a large value", () => server.fetch(`${OBJECTS}/records?entry=1`, { method: "DELETE" }), 400],
 ])("the server answers other requests while a converter works on %s", async (_, send, status) => {
@@ -101,7 +107,7 @@ test.each<[string, () => Promise<Response>, number]>([
     isAnswered = true;
   });
   for (let i = 0; i < 20; i++) expect((await server.fetch("/healthz")).status).toBe(200);
-  expect((await put("small?replace", JSON_TYPE, "[1]")).status).toBe(201);
+  expect((await put("small?replace", JSON_TYPE, "[1]")).ok).toBe(true);
   expect(isAnswered).toBe(false);
   process.kill(pid, "SIGCONT");
   expect((await answer).status).toBe(status);
@@ -114,11 +120,18 @@ test("a table of tiny batches can be downloaded, but has no preview", async () =
 });
 
 test("a change that rewrites nothing needs no converter, however large the map is", async () => {
-  expect((await put("set-in?entry=9", JSON_TYPE, "1")).status).toBe(201);
+  expect((await put("set-in?entry=9", JSON_TYPE, "1")).status).toBe(200);
   const pid = await stopConverter();
   expect((await put("set-in?entry=10", JSON_TYPE, "2")).status).toBe(201);
   expect(await (await server.fetch(`${OBJECTS}/set-in?entry=10`)).json()).toBe(2);
   process.kill(pid, "SIGCONT");
+});
+
+test("a large map is sent as it is stored, without a converter", async () => {
+  const pid = await stopConverter();
+  const body = await (await server.fetch(`${OBJECTS}/plain`)).bytes();
+  process.kill(pid, "SIGCONT");
+  expect(Buffer.compare(body, encode(plainMap))).toBe(0);
 });
 
 test("concurrent large bodies are stored and read back unchanged", async () => {
@@ -132,6 +145,12 @@ test("concurrent large bodies are stored and read back unchanged", async () => {
   expect(await (await server.fetch(`${OBJECTS}/many-a?entry=7`)).json()).toEqual(records[7]);
 });
 
+test("of several PUTs that race for a new name, one creates it and the others replace it", async () => {
+  const racing = [1, 2, 3, 4].map(() => put("raced?replace", JSON_TYPE, recordsJson));
+  expect((await Promise.all(racing)).map(({ status }) => status).sort()).toEqual([200, 200, 200, 201]);
+  store.free("raced");
+});
+
 test("a converter honours preconditions and pins, and reports its errors as HTTP errors", async () => {
   const etag = (await put("guarded?pin", JSON_TYPE, recordsJson)).headers.get("etag")!;
   expect(store.objects().find(({ name }) => name === "guarded")).toMatchObject({ pins: 1, handles: 0 });
@@ -139,7 +158,7 @@ test("a converter honours preconditions and pins, and reports its errors as HTTP
   expect(await refusalOf(await put("guarded", JSON_TYPE, recordsJson))).toEqual(taken as never);
   expect((await put("guarded", JSON_TYPE, recordsJson, { headers: { "if-none-match": "*" } })).status).toBe(412);
   const racing = [1, 2, 3].map(() => put("guarded", JSON_TYPE, recordsJson, { headers: { "if-match": etag } }));
-  expect((await Promise.all(racing)).map(({ status }) => status).sort()).toEqual([201, 412, 412]);
+  expect((await Promise.all(racing)).map(({ status }) => status).sort()).toEqual([200, 412, 412]);
 });
 
 test("a converter that dies fails at most its own request", async () => {
@@ -149,7 +168,7 @@ test("a converter that dies fails at most its own request", async () => {
   process.kill(pid, "SIGKILL");
   // The body may still have been on its way to the server.
   expect([500, 201]).toContain((await answer).status);
-  expect((await put("lost?replace", JSON_TYPE, recordsJson)).status).toBe(201);
+  expect((await put("lost?replace", JSON_TYPE, recordsJson)).ok).toBe(true);
 });
 
 /** A converter maps its store once it has received the body. */
@@ -265,7 +284,7 @@ test("a long text keeps its large integers exact", () => {
 test("a task connection that exceeds a limit gets an error that names the limit before it is closed", async () => {
   using own = new TestFolder();
   await using tasks = await ServeProcess.start(own.path, ["--workers", "1", "--modules", own.path]);
-  const headers = () => ({ host: "localhost", [PROTOCOL_HEADER]: String(TASK_PROTOCOL) });
+  const headers = { host: "localhost", ...AS_CLIENT };
   const target = { path: "/v1/stores/main/tasks", dial: () => createConnection(tasks.socket), headers };
   const connection = await connect(target, new AbortController().signal);
   const messages: unknown[] = [];

@@ -46,7 +46,7 @@ test.each([
     using spill = new TestFolder();
     using store = Store.open("main", { directory: folder.path, capacity: "16MiB", spill: [spill.path] });
     const share = () => (store.stats().used - cache) / store.stats().capacity;
-    if (cache > 0) store.internals.refs.release([store.put(new Uint8Array(cache), { name: "cache" })]);
+    if (cache > 0) store.internals.refs.release([store.put(new Uint8Array(cache), { name: "cache", pin: false })]);
     while (share() < 0.82) store.put(new Uint8Array(size), { pin: true });
     await using _ = await TestServer.start({ directory: folder.path });
     await until("at most 70% is kept in memory", () => share() < 0.701);
@@ -95,7 +95,7 @@ test.each([
     using spill = new TestFolder();
     const options = { directory: folder.path, capacity: "16MiB", ...(spills && { spill: [spill.path] }) };
     using store = Store.open("main", options);
-    store.internals.refs.release([store.put(new Uint8Array(1000), { name: "cache" })]);
+    store.internals.refs.release([store.put(new Uint8Array(1000), { name: "cache", pin: false })]);
     for (let i = 0; i < 14; i++) store.put(new Uint8Array(1_000_000), { pin: true });
     // A Store would take the request itself.
     const settings = { capacity: 0, maxObjects: 0, maxClients: 0, lockTimeoutMs: 1000, flags: OpenFlag.EXISTING };

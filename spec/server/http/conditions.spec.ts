@@ -8,7 +8,7 @@ import { idText } from "../../../src/object/ref.ts";
 import { type Body, bodyOf } from "../../../src/server/http/response-formats.ts";
 import { etagOf } from "../../../src/server/routes/object-tags.ts";
 import { Refs } from "../../../src/store/refs.ts";
-import { SpaceReclaimer } from "../../../src/store/wait/space-reclaimer.ts";
+import { SpaceReclaimer } from "../../../src/store/space/space-reclaimer.ts";
 import { Tensor, toNpy } from "../../../src/tensor/index.ts";
 import { until } from "../../support/until.ts";
 import { TestServer } from "../client.ts";
@@ -42,7 +42,7 @@ function send(method: string, path: string, headers: Fields = {}): Promise<Respo
 const statusOf = async (method: string, path: string, headers: Fields) => (await send(method, path, headers)).status;
 const tagOf = async (name: string, accept = "*/*") => (await send("HEAD", name, { accept })).headers.get("etag")!;
 
-/** Binds the name, and returns the ETag that earlier releases gave the object. */
+/** Binds the name, and returns the quoted id of the object. */
 function bind(name: string, value: unknown): string {
   return `"${idText(store.put(value, { name, replace: true, pin: "name" }))}"`;
 }
@@ -110,7 +110,7 @@ test.each([
   const tag = put.headers.get("etag")!;
   expect(await statusOf("GET", "a?wait=1s", { "if-none-match": tag })).toBe(304);
   expect(await statusOf("GET", "a", { "if-none-match": tag, accept: MESSAGE })).toBe(200);
-  expect(await statusOf("PUT", "a", { "if-match": tag })).toBe(201);
+  expect(await statusOf("PUT", "a", { "if-match": tag })).toBe(200);
   expect(await statusOf("PUT", "a", { "if-match": tag })).toBe(412);
 });
 
@@ -127,7 +127,7 @@ test("a client that polls a large body does not cause it to be decoded again", a
 test.each([
   ["GET", "a", 200, 304],
   ["HEAD", "a", 200, 304],
-  ["PUT", "a?replace", 201, 412],
+  ["PUT", "a?replace", 200, 412],
   ["DELETE", "a", 204, 412],
   ["POST", "a/pin", 204, 412],
   ["POST", "a/touch", 204, 412],
@@ -136,8 +136,8 @@ test.each([
   const cases: [ifMatch: string | null, ifNoneMatch: string | null, status: number][] = [
     ["<own>", null, done],
     ["<json>", null, done],
-    ["<old>", null, done],
-    ["W/<old>", null, done],
+    ["<id>", null, done],
+    ["W/<id>", null, 412],
     ["*", null, done],
     [`"a,b", ${stale} ,,<own>`, null, done],
     ['"a\\", <own>', null, done],
@@ -148,14 +148,14 @@ test.each([
     [null, "<own>", matched],
     [null, '"a,b", W/<own>', matched],
     [null, "<json>", matched === 304 ? 200 : 412],
-    [null, "<old>", matched === 304 ? 200 : 412],
+    [null, "<id>", matched === 304 ? 200 : 412],
     [null, stale, done],
     [null, '"a,*,b"', done],
     ["<own>", "*", matched],
     [stale, "<own>", 412],
   ];
   for (const [ifMatch, ifNoneMatch, status] of cases) {
-    const tags: Fields = { old: bind("a", "kept"), own: await tagOf("a"), json: await tagOf("a", JSON_TYPE) };
+    const tags: Fields = { id: bind("a", "kept"), own: await tagOf("a"), json: await tagOf("a", JSON_TYPE) };
     const filled = (header: string) => header.replace(/<(\w+)>/, (_, name: string) => tags[name]!);
     const headers = {
       ...(ifMatch !== null && { "if-match": filled(ifMatch) }),
@@ -222,7 +222,7 @@ const BODIES = [10, 20_000].flatMap((length): [number, string, Uint8Array][] => 
 test.each(BODIES)("only one of several racing conditional PUTs of %d elements in %s wins", async (_, type, body) => {
   const condition = `If-Match: ${bind("a", "first")}`;
   const puts = await Promise.all(Array.from({ length: 4 }, () => beginPut("a", condition, type, body)));
-  expect((await Promise.all(puts.map(finish => finish()))).sort()).toEqual([201, 412, 412, 412]);
+  expect((await Promise.all(puts.map(finish => finish()))).sort()).toEqual([200, 412, 412, 412]);
 });
 
 test.each(BODIES)("a PUT of %d elements in %s notices a program's change during its upload", async (_, type, body) => {
@@ -235,7 +235,7 @@ test.each(BODIES)("a PUT of %d elements in %s notices a program's change during 
   bind("a", "third");
   const unaffected = await beginPut("a", "If-Match: *", type, body);
   bind("a", "fourth");
-  expect(await unaffected()).toBe(201);
+  expect(await unaffected()).toBe(200);
 });
 
 test.each(BODIES)("a PUT of %d elements in %s loses to a put just after its last check", async (_, type, body) => {
@@ -261,7 +261,7 @@ test("only one of several conditional PUTs that wait for space wins", async () =
   );
   await until(() => waits.mock.calls.length === 2);
   filled.free(ballast);
-  expect((await Promise.all(puts)).map(({ status }) => status).sort()).toEqual([201, 412]);
+  expect((await Promise.all(puts)).map(({ status }) => status).sort()).toEqual([200, 412]);
 });
 
 test("a PUT whose precondition fails is refused before its body is read", async () => {

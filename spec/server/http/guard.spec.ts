@@ -74,6 +74,18 @@ test("probes and Prometheus may use any IP address as Host, but only for their r
   expect((await ask("/healthz", { host: "10.244.1.7.example" })).status).toBe(421);
 });
 
+test("a health check needs no Host, as HAProxy sends none, but other routes do", async () => {
+  const { server, url } = await start();
+  await using _ = server;
+  const statusOf = async (line: string) => {
+    const socket = connect(Number(new URL(url).port), "127.0.0.1");
+    socket.write(`${line} HTTP/1.0\r\n\r\n`);
+    return Number((await Array.fromAsync(socket)).join("").split(" ")[1]);
+  };
+  const lines = ["GET /readyz", "HEAD /readyz", "GET /healthz", "GET /metrics", "GET /v1/stores", "GET /"];
+  expect(await Promise.all(lines.map(statusOf))).toEqual([200, 200, 200, 401, 421, 421]);
+});
+
 test("an allowed IPv6 address matches however it is spelled", async () => {
   const { server, ask } = await start({ advertise: "fd00:0::7:7420", "allow-host": ["FD00:0:0::8"] });
   await using _ = server;

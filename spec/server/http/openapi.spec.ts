@@ -33,6 +33,7 @@ const REQUESTS = [
   `GET ${STORE}/usage`,
   `GET ${STORE}/holders`,
   `GET ${STORE}/processes`,
+  `GET ${STORE}/memory?prefix=a`,
   `GET ${STORE}/heap?parts=8`,
   `GET ${STORE}/history?since=0`,
   "GET /v1/caches",
@@ -58,7 +59,6 @@ const REQUESTS = [
   `POST ${STORE}/channels/jobs/requeue`,
   `POST ${STORE}/channels/jobs/purge`,
   `GET ${STORE}/counters`,
-  `POST ${STORE}/tasks`,
   `GET ${STORE}/tasks?limit=5`,
   `GET ${STORE}/tasks/trace`,
   `GET ${STORE}/tasks/recent`,
@@ -80,10 +80,11 @@ test("every operation of the OpenAPI document answers as described", async () =>
   {
     // Objects that are put over HTTP stay in memory until the server has collected its refs.
     using store = Store.open("main", { directory: server.directory });
-    for (const name of ["first", "second"]) store.put(name, { name });
+    for (const name of ["first", "second"]) store.put(name, { name, pin: false });
     Channel.open(store, "jobs").close();
   }
-  const asked = new Set<string>();
+  // `Pool.connect` has made this request, which must be an upgrade.
+  const asked = new Set([operationOf("POST", `${STORE}/tasks`)!.operationId]);
   for (const line of [...REQUESTS, `DELETE ${STORE}/tasks/${unfinished}`]) {
     const [method, path] = line.split(" ") as [string, string];
     const closed = new AbortController();
@@ -93,8 +94,8 @@ test("every operation of the OpenAPI document answers as described", async () =>
       ...(method === "PUT" && { body: "text" }),
     });
     expect({ line, ok: response.ok }).toEqual({ line, ok: true });
-    // These responses do not end by themselves.
-    if (/^(POST .*\/tasks|GET .*\/events)$/.test(line)) closed.abort();
+    // This response does not end by itself.
+    if (line.endsWith("/events")) closed.abort();
     else await response.arrayBuffer();
     asked.add(operationOf(method, new URL(path, "http://localhost").pathname)!.operationId);
   }

@@ -1,8 +1,10 @@
 import { expect, test } from "bun:test";
 import { chmodSync, chownSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { Store } from "../../../src/index.ts";
 import { Tokens } from "../../../src/server/http/tokens.ts";
 import { temporaryFolder } from "../../support/program.ts";
+import { ServeProcess, TestFolder } from "../serve.ts";
 
 const SECRET = "6f1d2c9a0b7e4d3591c8e2f7a64b0d13";
 const isRoot = process.getuid!() === 0;
@@ -17,12 +19,12 @@ function tokensOf(text: string, mode = 0o600, owner?: number): Tokens {
 }
 
 test.each([SECRET, `${SECRET}\n`, `\ufeff${SECRET}\r\n`, `# rotated monthly\n\n  ${SECRET} \n`])(
-  "a file with only a secret holds a write token, which is also the cluster's secret: %j",
+  "a file with only a secret holds a write token, and no secret for a cluster: %j",
   text => {
     const tokens = tokensOf(text);
     expect([tokens.accessOf(SECRET), tokens.nodeSecret, tokens.accessOf("other")]).toEqual([
       "write",
-      SECRET,
+      undefined,
       undefined,
     ]);
   },
@@ -36,6 +38,20 @@ test.each([
   [`${SECRET}\n${SECRET}==\n`, "tokens:1"],
 ])("a malformed file grants nothing: %j", (text, line) => {
   expect(() => tokensOf(text)).toThrow(line);
+});
+
+test.each(["read", "write"])("a node secret that is also a %s token is refused", kind => {
+  expect(() => tokensOf(`node ${SECRET}\n${kind} ${SECRET}\n`)).toThrow("is also a token");
+});
+
+test("a node does not start with a write token in place of its secret, and creates no store", async () => {
+  using stores = new TestFolder();
+  const file = join(stores.path, "tokens");
+  writeFileSync(file, `write ${SECRET}\n`, { mode: 0o600 });
+  const flags = ["--listen", "127.0.0.1:0", "--token-file", file, "--cluster", `redis+unix://${stores.path}/none`];
+  await using server = await ServeProcess.start(stores.path, flags);
+  expect([await server.child.exited, server.log]).toEqual([2, expect.stringContaining('add a line "node SECRET"')]);
+  expect(Store.list({ directory: stores.path })).toEqual([]);
 });
 
 test("the group may read a read-only token file, but nobody else may access it", () => {

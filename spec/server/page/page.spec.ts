@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { createHash } from "node:crypto";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
+import type { Browser, BrowserContextOptions } from "playwright-core";
 import { root } from "../../../scripts/paths.ts";
 import { Cache } from "../../../src/cache/index.ts";
 import { Channel } from "../../../src/channel/index.ts";
@@ -17,18 +17,12 @@ import { warnings } from "../../snapshot/support.ts";
 import { removeFoldersAfterEach, useTemporaryFolder } from "../../store/spill-folder.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { temporaryFolder } from "../../support/program.ts";
+import { until } from "../../support/until.ts";
 import { resize } from "../../tasks/burst-tasks.ts";
 import { Counter, fail, gated } from "../../tasks/defined.ts";
 import { TestServer } from "../client.ts";
-import { chatty } from "../monitored-tasks.ts";
-
-const EXECUTABLE = ["chromium", "chromium-browser", "google-chrome"]
-  .map(name => Bun.which(name))
-  .find(path => path !== null);
-/** The folder for screenshots, which people can inspect. */
-const SHOTS = process.env.PLASMID_TEST_SHOTS;
-const READ = "read-token-of-the-page";
-const WRITE = "write-token-of-the-page";
+import { CHAIN, chatty, Uploader, upload } from "../monitored-tasks.ts";
+import { EXECUTABLE, launch, openPage, READ, SHOTS, seriousFaults, shoot, WRITE } from "./browser.ts";
 
 test("the page loads only files of its server, and its policy allows no others", async () => {
   await using server = await TestServer.start();
@@ -73,7 +67,7 @@ describe("the overview", () => {
     using result = resize.with({ pool }).submit(Uint8Array.of(1), 3 * 2 ** 20);
     await pool.store.wait([result]);
     const stats = (await (await server.fetch("/v1/stores/main/stats")).json()) as Record<string, number>;
-    expect(stats).toMatchObject({ spillFolders: 0, spilled: 1 });
+    expect(stats).toMatchObject({ spillDirectories: 0, spilled: 1 });
     expect(stats.spilledBytes).toBeGreaterThanOrEqual(3 * 2 ** 20);
   });
 });
@@ -91,7 +85,10 @@ describe("a preview", () => {
     const inner = store.put("inner");
     const list = Array.from({ length: 5000 }, (_, i) => ({ i, deep: [[i]] }));
     // The test uses this ref until its end, because a collection of the ref would change the holders.
-    const ref = store.put({ text: "x".repeat(1000), list, inner, map: new Map([[1n, "one"]]) }, { name: "value" });
+    const ref = store.put(
+      { text: "x".repeat(1000), list, inner, map: new Map([[1n, "one"]]) },
+      { name: "value", pin: false },
+    );
     const { object, holders, contains, value } = await preview(server, "value");
     expect(object).toMatchObject({ name: "value", state: "sealed", leases: 0 });
     expect(contains).toEqual([{ ref: inner.toString() }]);
@@ -121,6 +118,38 @@ describe("a preview", () => {
     expect(Math.max(...value.histogram.counts) - Math.min(...value.histogram.counts)).toBeLessThanOrEqual(2);
   });
 
+  test("of interleaved channels samples each of them, whatever their number", async () => {
+    await using server = await TestServer.start();
+    using store = Store.open("main", { directory: server.directory });
+    for (const [channels, length] of [
+      [2, 2 ** 17],
+      [2, 2 ** 20],
+      [3, 3 * 2 ** 18],
+      [16, 2 ** 20],
+      [4, 1000],
+    ] as const) {
+      const array = Float32Array.from({ length }, (_, i) => (i % channels === channels - 1 ? 1500 : 0) + (i % 7) / 7);
+      store.put(array, { name: "array", replace: true });
+      const { high, counts, sample, isSample } = (await preview(server, "array")).value.histogram;
+      expect([high > 1500, sample, isSample]).toEqual([true, Math.min(length, 65_536), length > 65_536]);
+      expect(counts.at(-1) / sample).toBeCloseTo(1 / channels, 2);
+    }
+  });
+
+  test("of a cache's entry is that of its value", async () => {
+    await using server = await TestServer.start({ stores: ["main", "cache/pages"] });
+    using store = Store.open("main", { directory: server.directory });
+    using cache = Cache.open("pages", { directory: server.directory });
+    const ofEntry = async (query: string) =>
+      await (await server.fetch(`/v1/stores/cache%2Fpages/preview?name=%3D${query}`)).json();
+    cache.set("array", Float32Array.of(1, 2), { tags: ["a"] });
+    cache.set("map", SharedMap.from({ a: 1 }));
+    expect(await ofEntry("array")).toMatchObject({ object: { entry: { key: "array" } }, value: { first: ["1", "2"] } });
+    expect(await ofEntry("map&entry=a")).toMatchObject({ value: { root: { text: "1" } } });
+    store.put(["like an entry", 1, 2, 3, 4], { name: "=array" });
+    expect((await preview(server, "=array")).value.root.type).toBe("array, 5");
+  });
+
   test("of one entry looks in all versions of a collection", async () => {
     await using server = await TestServer.start();
     using store = Store.open("main", { directory: server.directory });
@@ -130,10 +159,10 @@ describe("a preview", () => {
     });
     store.update<SharedMap<number, object>>("map", old => old!.with([[17, { i: "new" }]]));
     const entry = async (key: string) =>
-      await (await server.fetch(`/v1/stores/main/preview?name=map&key=${key}`)).json();
+      await (await server.fetch(`/v1/stores/main/preview?name=map&entry=${key}`)).json();
     expect((await preview(server, "map")).value.hasKeys).toBe(true);
     expect(await entry("17")).toMatchObject({ value: { root: { parts: [{ text: "new" }] } } });
-    expect(await entry("4999&key=i")).toMatchObject({ value: { root: { text: "4999" } } });
+    expect(await entry("4999&entry=i")).toMatchObject({ value: { root: { text: "4999" } } });
     expect(await entry("5000")).toMatchObject({ error: { code: "ERR_PLASMID_NO_KEY" } });
   });
 
@@ -178,6 +207,49 @@ test("the heap map contains the bytes of all objects", async () => {
   expect(Math.max(...kept.map((some, i) => some + cache[i]!))).toBeLessThanOrEqual(partBytes);
   expect((await mapOf("")).kept).toHaveLength(1024);
   for (const parts of ["0", "1e9", "many", "1.5"]) expect((await mapOf(`?parts=${parts}`)).status).toBe(400);
+});
+
+test("the memory report groups names by prefix, and its groups add up", async () => {
+  await using server = await TestServer.start();
+  using store = Store.open("main", { directory: server.directory });
+  const reportOf = async (prefix = "") =>
+    (await (await server.fetch(`/v1/stores/main/memory?prefix=${prefix}`)).json()) as {
+      groups: { prefix?: string; kind?: string; count: number; bytes: number; pinnedBytes: number }[];
+    };
+  const names = ["app/a/1", "app/a/2", "app/b-1/x", "session:9f", "frame-a1", "frame-b2", "blob17", "42"];
+  for (const [i, name] of names.entries()) store.put(new Uint8Array(2 ** (22 - i)), { name, pin: i !== 1 });
+  const { groups } = await reportOf();
+  expect(groups.map(({ prefix, count }) => `${prefix} ${count}`)).toEqual([
+    "app/ 3",
+    "session: 1",
+    "frame- 2",
+    "blob 1",
+    "4 1",
+  ]);
+  expect(groups[0]!.bytes - groups[0]!.pinnedBytes).toBeWithin(2 ** 21, 2 ** 21 + 2 ** 16);
+  expect((await reportOf("app/")).groups.map(({ prefix }) => prefix)).toEqual(["app/a/", "app/b-1/"]);
+
+  for (let i = 0; i < 10_100; i++) store.put(i, { name: `${i}/x` });
+  const many = (await reportOf()).groups;
+  expect([many.length, many[0]!.prefix, many.at(-1)!.kind]).toEqual([21, "app/", "other"]);
+  expect(many.reduce((sum, { count }) => sum + count, 0)).toBe(store.stats().objects);
+});
+
+test("the memory report counts the parts of an updated collection once, under its name and as pinned", async () => {
+  await using server = await TestServer.start();
+  using store = Store.open("main", { directory: server.directory });
+  store.put(SharedMap.from(Array.from({ length: 30_000 }, (_, i) => [`key ${i}`, `value ${i}`])), { name: "shop/eu" });
+  store.update<SharedMap<string, string>>("shop/eu", map => map!.with([["a", "b"]]));
+  store.put((store.getSync("shop/eu") as SharedMap<string, string>).with([["c", "d"]]), { name: "shop/us" });
+  const { bytes } = store.objects().find(({ name, contained }) => name === undefined && contained > 0)!;
+  type Total = { prefix?: string; bytes: number; pinnedBytes: number };
+  for (const query of ["", "?prefix=sh"]) {
+    const response = await server.fetch(`/v1/stores/main/memory${query}`);
+    const { groups, pinnedByCreator } = (await response.json()) as Record<string, Total[]>;
+    const shop = groups!.find(({ prefix }) => prefix === "shop/")!;
+    for (const total of [shop.bytes, shop.pinnedBytes, pinnedByCreator![0]!.bytes])
+      expect(total).toBeWithin(bytes, 1.5 * bytes);
+  }
 });
 
 test("the list of processes contains their command lines", async () => {
@@ -257,7 +329,7 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     });
     await load.stdout.getReader().read();
     Cache.open("<i>users</i>", { directory: server.directory, capacity: "4MiB" }).close();
-    browser = await chromium.launch({ executablePath: EXECUTABLE!, args: ["--no-sandbox", "--disable-gpu"] });
+    browser = await launch();
   }, 60_000);
 
   afterAll(async () => {
@@ -271,50 +343,8 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     folder?.[Symbol.dispose]();
   });
 
-  interface Opened extends AsyncDisposable {
-    page: Page;
-    /** Errors on the page, and its requests to other servers. */
-    faults: string[];
-  }
-
-  async function open(
-    options: BrowserContextOptions,
-    token?: string,
-    hash = "",
-    origin = server.addresses[1]!,
-  ): Promise<Opened> {
-    const context = await browser.newContext({ viewport: { width: 1100, height: 860 }, ...options });
-    if (token !== undefined) await context.addInitScript(`sessionStorage.setItem("plasmid-token", "${token}")`);
-    const page = await context.newPage();
-    const faults: string[] = [];
-    page.on("pageerror", error => faults.push(String(error)));
-    // The browser also reports each refused request.
-    page.on(
-      "console",
-      message => message.type() === "error" && !/status of 40[013]/.test(message.text()) && faults.push(message.text()),
-    );
-    page.on(
-      "request",
-      request => request.url().startsWith(`${origin}/`) || /^data:/.test(request.url()) || faults.push(request.url()),
-    );
-    page.on("dialog", dialog => faults.push(dialog.message()));
-    await page.goto(`${origin}/${hash}`);
-    return { page, faults, [Symbol.asyncDispose]: () => context.close() };
-  }
-
-  async function shoot(page: Page, name: string): Promise<void> {
-    if (SHOTS === undefined) return;
-    mkdirSync(SHOTS, { recursive: true });
-    writeFileSync(join(SHOTS, `${name}.png`), await page.screenshot({ fullPage: true }));
-  }
-
-  /** Returns the serious and critical faults that axe-core finds. It runs outside of the page's policy, as a browser extension would. */
-  async function seriousFaults(page: Page): Promise<string[]> {
-    await page.evaluate(readFileSync(Bun.resolveSync("axe-core/axe.min.js", import.meta.dir), "utf8"));
-    return await page.evaluate(`axe.run().then(({ violations }) => violations
-      .filter(({ impact }) => impact === "serious" || impact === "critical")
-      .map(({ id, nodes }) => id + ": " + nodes.map(node => node.html).join(" ").slice(0, 500)))`);
-  }
+  const open = (options: BrowserContextOptions, token?: string, hash = "", origin = server.addresses[1]!) =>
+    openPage(browser, origin, hash, token, options);
 
   test("opens with a token and links to each view", async () => {
     await using opened = await open({});
@@ -412,6 +442,89 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     expect(faults).toEqual([]);
   }, 60_000);
 
+  test("shows the chain of errors of a task and of an actor's method", async () => {
+    await using uploader = await Uploader.create({ pool: pool! });
+    await Promise.allSettled([pool!.get(upload.submit()), uploader.upload()]);
+    await using opened = await open({}, READ, "#/main/tasks?state=failed");
+    const { page, faults } = opened;
+    for (const name of ["upload", "Uploader.upload"]) {
+      await page.getByRole("link", { name, exact: true }).click();
+      await page.locator("pre", { hasText: CHAIN }).waitFor();
+      await page.getByText(name === "upload" ? "has not written to the console" : "is not recorded here").waitFor();
+      await page.goBack();
+    }
+    expect(faults).toEqual([]);
+  }, 60_000);
+
+  /** Starts a server with an empty store. */
+  const startOwn = () => TestServer.start({ listen: "127.0.0.1:0", "token-file": join(folder.path, "tokens") });
+
+  test("shows who has filled the store with pinned objects, also after its exit", async () => {
+    await using served = await startOwn();
+    const program = `const { Store } = await import(${JSON.stringify(join(root, "src/index.ts"))});
+      const store = Store.open("main", { directory: ${JSON.stringify(served.directory)} });
+      for (let i = 0; i < 20; i++) store.put(new Uint8Array(1e6), { name: "<b>app:leak/" + i, pin: true })[Symbol.dispose]();
+      await Bun.stdin.text();`;
+    await using culprit = Bun.spawn([process.execPath, "-e", program], { stdin: "pipe" });
+    await using opened = await open({}, READ, "#/main/processes", served.addresses[1]);
+    const { page, faults } = opened;
+    const first = page.locator(".processes tbody tr").first();
+    await first.getByText(/^19.\d MiB in 20 objects$/).waitFor();
+    expect(await first.locator("td").first().textContent()).toBe(String(culprit.pid));
+    await page.getByRole("row", { name: /^pins and names 19.\d MiB$/ }).waitFor();
+    await page.getByRole("row", { name: /^<b>app: 20 19.\d MiB 19.\d MiB$/ }).waitFor();
+    await shoot(page, "pinned");
+    await culprit.stdin.end();
+    await page
+      .getByRole("row", { name: new RegExp(`^${culprit.pid} .* 20 objects .* has closed the store`) })
+      .waitFor();
+    await page.getByLabel("Name begins with").fill("<b>app:");
+    await page.getByRole("link", { name: "<b>app:leak/" }).click();
+    await page.getByText("20 objects", { exact: true }).waitFor();
+    expect(faults).toEqual([]);
+  }, 60_000);
+
+  test("sorts by the sizes that it shows, and lists internal objects only on request", async () => {
+    await using served = await startOwn();
+    using store = Store.open("main", { directory: served.directory });
+    store.put(SharedMap.from(Array.from({ length: 20_000 }, (_, i) => [i, `value ${i}`] as const)), { name: "a/map" });
+    store.update<SharedMap<number, string>>("a/map", old => old!.with([[17, "new"]]));
+    store.put(new Uint8Array(5000), { name: "a/small" });
+    store.put(new Float64Array(200_000).fill(1, 1000), { name: "a/large" });
+    await failEmails(store, [1], new Error("no"));
+    await using opened = await open({}, READ, "#/main/objects?prefix=a/&sort=bytes", served.addresses[1]);
+    const { page, faults } = opened;
+    await page.getByText("3 objects").waitFor();
+    expect(await page.locator("tbody a").allInnerTexts()).toEqual(["a/large", "a/map", "a/small"]);
+    await page.getByLabel("Name begins with").fill("");
+    await page.locator("tbody a", { hasText: "plasmid:" }).first().waitFor();
+    const internal = page.getByRole("link", { name: "failures failed" });
+    expect(await internal.count()).toBe(0);
+    await page.getByLabel("Show internal objects").check();
+    await internal.waitFor();
+    await page.getByRole("link", { name: "a/large" }).click();
+    await page.getByText("a random sample of 65,536 elements").waitFor();
+    expect(faults).toEqual([]);
+  }, 60_000);
+
+  test("shows the events of internal objects only on request", async () => {
+    await using served = await startOwn();
+    using store = Store.open("main", { directory: served.directory });
+    await using opened = await open({}, READ, "#/main/events", served.addresses[1]);
+    const { page } = opened;
+    const countOf = (name: string) => page.getByRole("link", { name }).count();
+    const putUntilShown = (name: string) =>
+      until(async () => {
+        for (const each of ["plasmid/published/x", name]) store.put(1, { name: each, replace: true });
+        return (await countOf(name)) > 1;
+      });
+    await putUntilShown("first");
+    expect(await countOf("plasmid/published/")).toBe(0);
+    await page.getByLabel("Show internal objects").check();
+    await putUntilShown("second");
+    expect(await countOf("plasmid/published/")).toBeGreaterThan(0);
+  }, 60_000);
+
   test("shows caches, and the entries and the past of a served one", async () => {
     const tokens = join(folder.path, "tokens");
     await using served = await TestServer.start({
@@ -451,7 +564,8 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     await page.getByRole("cell", { name: "<i>de</i>" }).waitFor();
     expect(await seriousFaults(page)).toEqual([]);
     await page.getByRole("link", { name: "<img src=x onerror=alert(1)>" }).click();
-    await page.getByText("<u>value</u>").waitFor();
+    await page.getByRole("heading", { name: "<img src=x onerror=alert(1)>", exact: true }).waitFor();
+    expect(await page.locator(".value").textContent()).toBe("<u>value</u> text");
     expect(faults).toEqual([]);
   }, 60_000);
 
@@ -676,7 +790,7 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
         "object?name=features/image": ".histogram",
         "object?name=tables/cities": "td:text('Quito')",
         "object?name=catalog": "b:text('<i>sku-0</i>')",
-        "object?name=models/current": ".tree",
+        "object?name=models/current": "b:text('layers')",
         channels: "span:text('39 dead letters')",
         "channel?name=failed": ".messages td",
         counters: "td:text('1,234,567')",
@@ -691,7 +805,7 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
         await page.locator(ready).first().waitFor();
         if (SHOTS !== undefined && view === "overview") await page.waitForTimeout(20_000);
         await shoot(page, `${view.replace(/\W+/g, "-")}-${look}`);
-        expect(await seriousFaults(page)).toEqual([]);
+        expect({ view, faults: await seriousFaults(page) }).toEqual({ view, faults: [] });
         const { x, width } = (await page.locator("nav [aria-current]").boundingBox())!;
         expect(x + width).toBeLessThanOrEqual(page.viewportSize()!.width);
         expect(await page.evaluate("document.documentElement.scrollWidth")).toBeLessThanOrEqual(

@@ -5,7 +5,7 @@ import { root } from "../../../scripts/paths.ts";
 import { compileBinary } from "../../../scripts/release/executable.ts";
 import type { TargetName } from "../../../scripts/release/prebuild.ts";
 import { Store } from "../../../src/index.ts";
-import { hostTarget, targetName } from "../../../src/native/platform.ts";
+import { targetName } from "../../../src/native/platform.ts";
 import { copyPackage } from "../../support/package.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { ServeProcess, TestFolder } from "../serve.ts";
@@ -17,7 +17,7 @@ beforeAll(async () => {
   const source = join(folder.path, "source");
   copyPackage(source);
   symlinkSync(join(root, "node_modules"), join(source, "node_modules"));
-  await compileBinary(targetName(hostTarget()) as TargetName, source, binary);
+  await compileBinary(targetName() as TargetName, source, binary);
   renameSync(source, join(folder.path, "gone"));
 }, 120_000);
 afterAll(() => {
@@ -33,7 +33,7 @@ test("the binary serves a store without the package, and its commands use the st
   expect(await (await server.fetch("/healthz")).json()).toMatchObject({ status: "ok", pid: server.child.pid });
   const plasmid = (args: string[]) =>
     Bun.spawnSync([binary, ...args], { cwd: "/", env, stdin: Buffer.from('"hello"') });
-  expect(plasmid(["put", "greeting", "--store", "main", "--json"]).exitCode).toBe(0);
+  expect(plasmid(["put", "greeting", "--store", "main", "--json", "--no-pin"]).exitCode).toBe(0);
   expect(plasmid(["get", "greeting", "--store", "main", "--json"]).stdout.toString()).toBe('"hello"\n');
   expect((await (await server.fetch("/")).text()).startsWith("<!doctype html>")).toBe(true);
   // The housekeeping thread does this work. It is a separate entry in the binary.
@@ -43,8 +43,11 @@ test("the binary serves a store without the package, and its commands use the st
   const body = `[${Array(100_000).fill('{"\\u003999":0}')}]`;
   const hostile = { method: "PUT", headers: { "content-type": "application/json" }, body };
   expect((await server.fetch("/v1/stores/main/objects/large", hostile)).status).toBe(413);
-  const csv = { method: "PUT", headers: { "content-type": "text/csv" }, body: "id\n007\n" };
-  expect((await server.fetch("/v1/stores/main/objects/ids?as=set", csv)).status).toBe(201);
+  // The tables of this encoding are loaded on demand.
+  const korean = { "content-type": "text/csv; charset=windows-949" };
+  const csv = { method: "PUT", headers: korean, body: Buffer.from("id\n\x8c\x63\n", "latin1") };
+  expect((await server.fetch("/v1/stores/main/objects/ids?as=set&header", csv)).status).toBe(201);
+  expect(await (await server.fetch("/v1/stores/main/objects/ids?entry=똠")).json()).toBe(true);
   // Messages contain names of classes, which the compiler could shorten.
   using store = Store.open("main", { directory });
   store.put([store.put(1)], { name: "containing", pin: true });

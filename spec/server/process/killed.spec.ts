@@ -73,12 +73,12 @@ async function load(server: ServeProcess, killed: AbortSignal, answered: () => v
         ? server.fetch(`/v1/stores/main/objects/http%2F${i % NAMES}?replace`, put)
         : server.fetch(`/v1/stores/main/objects/value%2F${i % NAMES}`));
       const value = new Uint8Array(await response.arrayBuffer());
-      if (response.status === 200) {
+      if (i % 3 !== 0 && response.status === 200) {
         expect({ value: value.length, isIntact: Buffer.alloc(value.length, value[0]).equals(value) }).toEqual({
           value: 1000 + value[0]! * 1000,
           isIntact: true,
         });
-      } else expect([201, 404]).toContain(response.status);
+      } else expect(i % 3 === 0 ? [200, 201] : [404]).toContain(response.status);
     } catch (error) {
       // The connection ends with the server.
       if (killed.aborted) return;
@@ -125,7 +125,7 @@ test(
     await endProcesses();
     store.check();
     for (const { name } of [...store.objects()]) if (name !== undefined) store.free(name);
-    // The last server reaps the programs. Replaced objects stay as cache, which any put may evict.
+    // The last server reaps the programs.
     expect(await collected(() => store.stats().clients === 2, 300)).toBe(true);
     expect(await collected(() => store.usage().every(({ kind }) => kind === "cache"), 300)).toBe(true);
     expect(last.child.exitCode).toBe(null);

@@ -30,10 +30,16 @@ test("a stopping server finishes its running requests and refuses new ones", asy
 test("a signal during startup does not make the server exit before it has removed its socket", async () => {
   using folder = new TestFolder();
   const tokens = join(folder.path, "tokens");
-  writeFileSync(tokens, "write a-secret-of-this-test\n", { mode: 0o600 });
-  // The server waits for the reply of a directory that never sends one.
+  writeFileSync(tokens, "write a-token-of-this-test\nnode a-secret-of-this-test\n", { mode: 0o600 });
+  const socket = join(folder.path, "serve.sock");
+  // This directory knows of no other nodes, and never replies once the server has begun to listen.
   const asked = Promise.withResolvers<void>();
-  using directory = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data: () => asked.resolve() } });
+  const data = (client: Bun.Socket, bytes: Buffer) => {
+    if (existsSync(socket)) return asked.resolve();
+    for (const [command] of String(bytes).matchAll(/^(HELLO|EVAL)$/gm))
+      client.write(command === "HELLO" ? "%1\r\n+proto\r\n:3\r\n" : "_\r\n");
+  };
+  using directory = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data } });
   const program = [process.execPath, join(root, "src", "cli", "main.ts"), "serve", "main", "--directory", folder.path];
   const cluster = [
     "--cluster",
@@ -45,8 +51,6 @@ test("a signal during startup does not make the server exit before it has remove
   ];
   const child = Bun.spawn([...program, ...CAPACITY, ...cluster], { stderr: "pipe" });
   await asked.promise;
-  const socket = join(folder.path, "serve.sock");
-  expect(existsSync(socket)).toBe(true);
   child.kill("SIGHUP");
   child.kill("SIGTERM");
   expect((await outputOf(child)).stderr).toContain("directory");
@@ -159,7 +163,9 @@ test("the log names the options that do not apply to an adopted store", async ()
   const args = (size: number) => ["--capacity", `${size}`, "--spill", spill.path];
   Store.open("main", { directory: folder.path, capacity: "2MiB", maxObjects: 16 }).close(); // no room for spill tables
   await using adopting = await ServeProcess.start(folder.path, args(5_000_001));
-  expect(adopting.log).toMatch(/option="capacity" advice="the store exists with 2.0 MiB.*\n.*option="spill"/);
+  expect(adopting.log).toMatch(
+    /PLASMID_OPTION_NOT_APPLIED.*--capacity .* exists with 2.0 MiB.*\n.*--spill is not applied/,
+  );
   using other = new TestFolder();
   await using making = await ServeProcess.start(other.path, args(5_000_001));
   expect(making.log).not.toContain("not applied");

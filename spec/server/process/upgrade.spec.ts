@@ -7,7 +7,7 @@ import { connect } from "../../../src/rpc/connect.ts";
 import type { Connection } from "../../../src/rpc/connection.ts";
 import { scaled } from "../../support/long.ts";
 import { until } from "../../support/until.ts";
-import { ServeProcess, TestFolder } from "../serve.ts";
+import { AS_CLIENT, ServeProcess, TestFolder } from "../serve.ts";
 
 const WRITER = { authorization: "Bearer only-known-to-the-writer" };
 
@@ -32,7 +32,10 @@ afterAll(async () => {
 function upgrade(headers: Record<string, string>, path = "/v1/stores/main/tasks"): Promise<Connection> {
   const port = Number(/http:\/\/127\.0\.0\.1:(\d+)/.exec(server.log)![1]);
   const dial = () => createConnection(port, "127.0.0.1");
-  return connect({ path, dial, headers: () => ({ host: "localhost", ...headers }) }, new AbortController().signal);
+  return connect(
+    { path, dial, headers: { host: "localhost", ...AS_CLIENT, ...headers } },
+    new AbortController().signal,
+  );
 }
 
 test.each([
@@ -40,9 +43,14 @@ test.each([
   ["a read token", { authorization: "Bearer only-known-to-the-reader" }, "ERR_PLASMID_TOKEN"],
   ["another host", { ...WRITER, host: "other.test" }, "ERR_PLASMID_HOST"],
   ["another origin", { ...WRITER, origin: "http://other.test" }, "ERR_PLASMID_ORIGIN"],
-  ["another task protocol", { ...WRITER, "plasmid-task-protocol": "99" }, "ERR_PLASMID_VERSION"],
+  ["another sharing number", { ...WRITER, "plasmid-release": "99 7.0.0 1" }, "ERR_PLASMID_VERSION"],
 ])("an upgrade with %s is refused", async (_, headers, code) => {
   await expect(upgrade(headers)).rejects.toMatchObject({ code });
+});
+
+test("a request for the same path without Upgrade is refused", async () => {
+  const response = await server.fetch("/v1/stores/main/tasks", { method: "POST", headers: AS_CLIENT });
+  expect([response.status, await response.text()]).toEqual([400, expect.stringContaining("Upgrade: plasmid-rpc")]);
 });
 
 test("an upgrade of an unknown path is refused", async () => {

@@ -13,18 +13,19 @@ import { TestServer } from "../client.ts";
 cleanUpAfterEach();
 
 /** Takes the layout and the format from what this build writes, rather than from the constants that it reports. */
-function actual(): { version: string; layout: number; messageFormat: number } {
+function actual(): { version: string; layout: number; sharing: number; messageFormat: number } {
   const store = freshStore({ capacity: "1MiB", maxObjects: 64 });
   const { name } = store;
   using messages = openMessages(name, { directory });
-  const { inband } = messages.peek(String(store.put(SharedSet.from([["an array key"]])))) as EncodedValue;
-  const layout = readFileSync(join(directory, `${encodeURIComponent(name)}.plasmid`)).readUInt32LE(8);
-  return { version, layout, messageFormat: formatOf(inband) };
+  store.put(SharedSet.from([["an array key"]]), { name: "set" });
+  const { inband } = messages.peek("set") as EncodedValue;
+  const file = readFileSync(join(directory, `${encodeURIComponent(name)}.plasmid`));
+  return { version, layout: file.readUInt16LE(8), sharing: file.readUInt16LE(10), messageFormat: formatOf(inband) };
 }
 
 test("plasmid --version prints the version alone to stdout, and the layout and message format to stderr", async () => {
-  const { layout, messageFormat } = actual();
-  const err = `store layout ${layout}, message format ${messageFormat}\n`;
+  const { layout, sharing, messageFormat } = actual();
+  const err = `store layout ${layout}, sharing number ${sharing}, message format ${messageFormat}\n`;
   expect(await run(["--version"])).toEqual({ code: 0, out: `${version}\n`, err });
 });
 

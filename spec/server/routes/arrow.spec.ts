@@ -157,7 +157,7 @@ test("a big-endian Arrow body is stored little-endian, and a damaged one is refu
   for (const length of [1000, 100_000]) {
     expect((await put(server, `n${length}`, Buffer.concat([bytes], length))).status).toBe(201);
     expect([...store.peek<flechette.Table>(`n${length}`)!.getChildAt(0)]).toEqual([1, 2, 3]);
-    // Earlier releases would misread the body if it were stored as it came.
+    // The table is rewritten, so the padding is not stored.
     expect(store.objects().find(({ name }) => name === `n${length}`)!.bytes).toBeLessThan(1000);
     const answer = await put(server, "damaged", Buffer.concat([damaged], length));
     expect([answer.status, await answer.text()]).toEqual([400, expect.stringContaining("offset 1 is 9")]);

@@ -85,7 +85,7 @@ test("the threads of a program share one file", async () => {
 test("a reused slot never reports the previous object's call site, and call sites add no objects", async () => {
   await using server = await TestServer.start();
   using store = Store.open("main", { directory: server.directory, callSites: true });
-  const ref = store.put(1);
+  using ref = store.put(1);
   expect([...store.objects()].map(({ site }) => site)).toEqual([(await siteOf(server, ref))!]);
   const later = ref.toString().replace(/:\w+/, `:${"0".repeat(32)}`);
   expect(await runStepsAsync(siteSteps({ pid: process.pid }, "main", later))).toBeUndefined();

@@ -36,30 +36,33 @@ afterAll(async () => {
   await server[Symbol.asyncDispose]();
 });
 
-test("?key returns one entry, and decodes no other", async () => {
-  expect(await (await get("/catalog?key=sku-17")).json()).toEqual({ price: 17, note: null });
-  expect(await (await get("?name=catalog&key=17")).text()).toBe("number");
-  expect(await (await get("/catalog?key=a+b%26%2F")).text()).toBe("odd");
-  expect(await (await get("/catalog?key=")).text()).toBe("empty");
-  const encoded = await get("/catalog?key=sku-1", { accept: "application/x-plasmid" });
+test("?entry returns one entry, and decodes no other", async () => {
+  expect(await (await get("/catalog?entry=sku-17")).json()).toEqual({ price: 17, note: null });
+  expect(await (await get("?name=catalog&entry=17")).text()).toBe("number");
+  expect(await (await get("/catalog?entry=a+b%26%2F")).text()).toBe("odd");
+  expect(await (await get("/catalog?entry=")).text()).toBe("empty");
+  const encoded = await get("/catalog?entry=sku-1", { accept: "application/x-plasmid" });
   expect(decode(await encoded.bytes())).toEqual({ price: 1, note: null });
-  expect(await failure(await get("/catalog?key=none", { "if-none-match": "*" }))).toEqual([404, "ERR_PLASMID_NO_KEY"]);
-  expect(await failure(await get("/none?key=sku-1"))).toEqual([404, "ERR_PLASMID_NOT_FOUND"]);
+  expect(await failure(await get("/catalog?entry=none", { "if-none-match": "*" }))).toEqual([
+    404,
+    "ERR_PLASMID_NO_KEY",
+  ]);
+  expect(await failure(await get("/none?entry=sku-1"))).toEqual([404, "ERR_PLASMID_NOT_FOUND"]);
   put("text", "x".repeat(200_000));
-  expect(await failure(await get("/text?key=bytes"))).toEqual([400, "ERR_PLASMID_INVALID"]);
+  expect(await failure(await get("/text?entry=bytes"))).toEqual([400, "ERR_PLASMID_INVALID"]);
   expect(store.objects().find(({ name }) => name === "catalog")!.leases).toBe(0);
 });
 
-test("repeated ?key parameters select a nested entry, which has its own ETag", async () => {
-  const [price, note] = [await get("/catalog?key=sku-17&key=price"), await get("/catalog?key=sku-17&key=note")];
+test("repeated ?entry parameters select a nested entry, which has its own ETag", async () => {
+  const [price, note] = [await get("/catalog?entry=sku-17&entry=price"), await get("/catalog?entry=sku-17&entry=note")];
   expect([await price.text(), await note.text()]).toEqual(["17", "null"]);
   expect(price.headers.get("etag")).not.toBe(note.headers.get("etag"));
 });
 
-test("?key accepts an array key as JSON, and a preview shows it", async () => {
+test("?entry accepts an array key as JSON, and a preview shows it", async () => {
   const keys = [["DE", 1], ["DE", 1n], ["FR", 2n], [1n, 2], "[]", [], [2n ** 60n]];
   put("compound", SharedMap.from(keys.map((key, i) => [key, i])));
-  const lookUp = (key: string) => get(`/compound?key=${encodeURIComponent(key)}`);
+  const lookUp = (key: string) => get(`/compound?entry=${encodeURIComponent(key)}`);
   const spellings = [
     '["DE", 1]',
     '["DE",{"bigint":"1"}]',
@@ -73,6 +76,12 @@ test("?key accepts an array key as JSON, and a preview shows it", async () => {
   for (const key of ['["DE"]', "[DE,1]", "[[1]]"])
     expect(await failure(await lookUp(key))).toEqual([404, "ERR_PLASMID_NO_KEY"]);
   expect((await preview("compound")).root.parts[0]).toMatchObject({ key: '[ "DE", 1 ]', text: "0" });
+});
+
+test("JSON that loses data is sent only to a client that names JSON", async () => {
+  put("lossy", { ref: store.put(1), ratio: Number.NaN });
+  expect(await failure(await get("/lossy"))).toEqual([406, "ERR_PLASMID_TYPE"]);
+  expect(await (await get("/lossy", { accept: "application/json" })).json()).toMatchObject({ ratio: null });
 });
 
 test("a 406 for a map lists JSON", async () => {
@@ -99,50 +108,69 @@ describe("a PUT of records", () => {
     await loadArrow();
     const table = toArrow(tableFromArrays({ id: BigInt64Array.of(1279631239892172800n, 1n) }));
     for (const [expected, ...request] of [
-      [ENTRIES, "key=id", LINES],
-      [ENTRIES.toReversed(), "key=id&sorted", Bun.gzipSync(LINES), "application/jsonl", { "content-encoding": "gzip" }],
-      [ENTRIES, "key=id&path=features", `{"features":[${LINES.replace("\n", ",")}]}`, "application/geo+json"],
-      [ENTRIES, "key=id", table, "application/vnd.apache.arrow.stream"],
+      [ENTRIES, "key-field=id", LINES],
+      [
+        ENTRIES.toReversed(),
+        "key-field=id&sorted",
+        Bun.gzipSync(LINES),
+        "application/jsonl",
+        { "content-encoding": "gzip" },
+      ],
+      [ENTRIES, "key-field=id&path=features", `{"features":[${LINES.replace("\n", ",")}]}`, "application/geo+json"],
+      [ENTRIES, "key-field=id", table, "application/vnd.apache.arrow.stream"],
       [["a", 1], "as=set", '"a"\n1'],
-      [ENTRIES, "key=id&columns=id:number", "id\n1279631239892172800\n1\n", "text/csv"],
-      [["€"], "as=set", Buffer.from("sign\n\x80\n", "latin1"), "text/csv; charset=windows-1252"],
-      [["\x80"], "as=set", Buffer.from("sign\n\x80\n", "latin1"), "text/csv; charset=iso-8859-1"],
+      [ENTRIES, "key-field=id&columns=id:number", "id\n1279631239892172800\n1\n", "text/csv"],
+      [["€"], "as=set&header", Buffer.from("sign\n\x80\n", "latin1"), "text/csv; charset=windows-1252"],
+      [["\x80"], "as=set", Buffer.from("sign\n\x80\n", "latin1"), "text/csv; charset=iso-8859-1; header=present"],
       [["€"], "as=set&no-header&encoding=cp1252", Buffer.of(0x80), "text/csv; charset=utf-8"],
       [[["DE", "Germany"]], "as=map", "DE,Germany\n", "text/csv; header=absent"],
       [["Lee, Bo"], "as=set&header=false", "Lee, Bo\n", "text/tab-separated-values"],
-      [[{ a: '"', b: null }, { a: "1" }], "as=list&delimiter=:&no-quotes&null=NA&ragged", 'a:b\n":NA\n1', "text/csv"],
+      [
+        [{ a: '"', b: null }, { a: "1" }],
+        "as=list&header&delimiter=:&no-quotes&null=NA&ragged",
+        'a:b\n":NA\n1',
+        "text/csv",
+      ],
       [RECORDS, "", LINES],
     ] as [unknown[], ...Parameters<typeof send>][]) {
-      expect((await send(...request)).status).toBe(201);
+      expect((await send(...request)).ok).toBe(true);
       expect(built()).toEqual(expected);
     }
-    expect(await (await send("key=id", LINES + LINES)).json()).toMatchObject({
-      warning: expect.stringContaining("2 of 4"),
-    });
   });
 
-  test("reports what it assumed about CSV", async () => {
-    const guess = await send("as=set", "alice\nbob\n", "text/csv");
-    expect(await guess.json()).toMatchObject({ warning: expect.stringContaining("?no-header") });
-    const titled = await send("as=list", "Konto;DE12\nDatum;Betrag\n02.01.2024;5 €", "text/csv; charset=windows-1252");
-    expect(await titled.json()).toMatchObject({ warning: expect.stringMatching(/\?encoding=utf-8.*\?columns=Datum/) });
-    await send("key=id", '{"id":"a","on":true}');
-    const body = { method: "PUT", body: "id,on\na,false\n", headers: { "content-type": "text/csv" } };
-    const merge = await server.fetch("/v1/stores/main/objects/built?key-field=id&merge", body);
-    expect(await merge.json()).toMatchObject({ warning: expect.stringContaining("?columns=on%3Aboolean") });
+  test("changes nothing if it is uncertain, and names the parameter that settles it", async () => {
+    for (const [query, body, type, parameter] of [
+      ["as=set", "alice\nbob\n", "text/csv", "no-header"],
+      ["key-field=id", 'id\tname\n1\t"Big\n2\tPipe 5"\n', "text/tab-separated-values", "no-quotes"],
+      ["key-field=id", "id,name\n1,a\0\n", "text/csv; charset=utf-8", "encoding=utf-8"],
+      ["key-field=id", '{"id":1,"v":1}\n{"id":1,"v":2}', "application/x-ndjson", "allow-duplicates"],
+      ["key-field=id&merge", "id,on\na,false\n", "text/csv", "columns=on%3Aboolean"],
+    ] as const) {
+      await send("key-field=id", '{"id":"a","on":true}');
+      const put = (more: string) =>
+        server.fetch(`/v1/stores/main/objects/built?${query}${query.includes("merge") ? "" : "&replace"}${more}`, {
+          method: "PUT",
+          body,
+          headers: { "content-type": type },
+        });
+      const refused = await put("");
+      expect([refused.status, await refused.text()]).toEqual([400, expect.stringContaining(`?${parameter}`)]);
+      expect(built()).toEqual([["a", { id: "a", on: true }]]);
+      expect((await put(`&${parameter}`)).status).toBe(200);
+    }
   });
 
   test("replaces nothing if it is empty, invalid, too large, or meant for one entry", async () => {
     put("built", ["old"]);
     for (const [status, message, ...request] of [
-      [400, "add ?allow-empty", "key=id", ""],
+      [400, "add ?allow-empty", "key-field=id", ""],
       [400, "add ?allow-empty", "", " \n"],
-      [400, "line 3, column 7", "key=id", `${LINES}{"id":`],
-      [400, "gzip: it is cut off", "key=id", Bun.gzipSync(LINES).subarray(0, -1)],
-      [400, "send it as text/csv", "key=id", "id,a\n1,2\n"],
-      [400, "cannot change one entry", "key=id", '{"id":1}', "application/json"],
-      [400, "line 3, column", "key=id&columns=id:number", "id\n1\nx\n", "text/csv"],
-      [400, "add ?allow-empty", "key=id", "", "text/csv"],
+      [400, "line 3, column 7", "key-field=id", `${LINES}{"id":`],
+      [400, "gzip: it is cut off", "key-field=id", Bun.gzipSync(LINES).subarray(0, -1)],
+      [400, "send it as text/csv", "key-field=id", "id,a\n1,2\n"],
+      [400, "cannot change one entry", "key-field=id", '{"id":1}', "application/json"],
+      [400, "line 3, column", "key-field=id&columns=id:number", "id\n1\nx\n", "text/csv"],
+      [400, "add ?allow-empty", "key-field=id", "", "text/csv"],
       [400, "?encoding=windows-1252", "as=set", Buffer.of(0x80), "text/csv"],
       [400, "?encoding needs a name", "as=set&encoding=x", "a\nb", "text/csv"],
       [400, "?header does not go with ?no-header", "as=set&header&no-header", "a\nb", "text/csv"],
@@ -150,19 +178,19 @@ describe("a PUT of records", () => {
       [400, "records need a Content-Type", "key-field=id", "id,a\n1,2\n", "application/vnd.ms-excel"],
       [415, "?as=list", "", "id,a\n1,2\n", "text/csv"],
       [400, "expected map, set, list", "as=tree", LINES],
-      [413, "expands to more than 2.0 MiB", "key=id", Bun.gzipSync(" ".repeat(2 ** 22))],
+      [413, "expands to more than 2.0 MiB", "key-field=id", Bun.gzipSync(" ".repeat(2 ** 22))],
     ] as [number, string, ...Parameters<typeof send>][]) {
       const response = await send(...request);
       expect([response.status, await response.text()]).toEqual([status, expect.stringContaining(message)]);
     }
     expect(built()).toEqual(["old"]);
-    await send("key=id&allow-empty", "");
+    await send("key-field=id&allow-empty", "");
     expect(built()).toEqual([]);
   });
 });
 
 test("a damaged entry is a decode error", async () => {
-  for (const path of ["/catalog?key=sku-100", "/catalog"])
+  for (const path of ["/catalog?entry=sku-100", "/catalog"])
     expect(await failure(await get(path, JSON_ONLY))).toEqual([400, "ERR_PLASMID_DECODE"]);
 });
 
@@ -171,22 +199,22 @@ test.each([10, 200_000])("entries of %i elements have their own ETags, bodies an
   put("arrays", SharedMap.from(arrays));
   const npy = { accept: "application/x-npy" };
   // The first response is still in progress when the second one starts.
-  const [a, b] = [await get("/arrays?key=a", npy), await get("/arrays?key=b", npy)];
+  const [a, b] = [await get("/arrays?entry=a", npy), await get("/arrays?entry=b", npy)];
   expect([fromNpy(await a.bytes()).data, fromNpy(await b.bytes()).data]).toEqual([arrays.a, arrays.b]);
   const etag = a.headers.get("etag");
-  const head = await get("/arrays?key=a", npy, "HEAD");
+  const head = await get("/arrays?entry=a", npy, "HEAD");
   expect([head.headers.get("etag"), Number(head.headers.get("content-length"))]).toEqual([etag, 128 + 8 * length]);
   const statusOf = async (path: string, headers: object) => (await get(path, headers, "HEAD")).status;
-  expect(await statusOf("/arrays?key=a", { ...npy, "if-none-match": etag })).toBe(304);
-  expect(await statusOf("/arrays?key=b", { ...npy, "if-none-match": etag })).toBe(200);
-  expect(await statusOf("/arrays?key=a", { "if-none-match": etag })).toBe(200);
+  expect(await statusOf("/arrays?entry=a", { ...npy, "if-none-match": etag })).toBe(304);
+  expect(await statusOf("/arrays?entry=b", { ...npy, "if-none-match": etag })).toBe(200);
+  expect(await statusOf("/arrays?entry=a", { "if-none-match": etag })).toBe(200);
   expect(await statusOf("/arrays", { "if-none-match": etag })).toBe(200);
-  expect(await statusOf("/arrays?key=b", { "if-match": etag })).toBe(200);
-  const range = await get("/arrays?key=b", { range: "bytes=8-15" });
+  expect(await statusOf("/arrays?entry=b", { "if-match": etag })).toBe(200);
+  const range = await get("/arrays?entry=b", { range: "bytes=8-15" });
   expect([range.status, ...new Float64Array(await range.arrayBuffer())]).toEqual([206, 2]);
   put("arrays", SharedMap.from(arrays));
-  expect(await statusOf("/arrays?key=a", { ...npy, "if-none-match": etag })).toBe(200);
-  expect(await statusOf("/arrays?key=a", { "if-match": etag })).toBe(412);
+  expect(await statusOf("/arrays?entry=a", { ...npy, "if-none-match": etag })).toBe(200);
+  expect(await statusOf("/arrays?entry=a", { "if-match": etag })).toBe(412);
 });
 
 describe("a request that changes entries", () => {
@@ -204,13 +232,13 @@ describe("a request that changes entries", () => {
     start(SharedMap.from({ a: 1, b: 2, c: 3 }));
     const pins = () => store.objects().find(({ name }) => name === "changed")!.pins;
     const before = pins();
-    const { status, headers } = await send("PUT", "key=b", '{"b":[5]}');
-    expect([status, (await get("/changed", { "if-match": headers.get("etag") })).status]).toEqual([201, 200]);
-    await send("PUT", "key=17", "text", "text/plain");
-    await send("PUT", "key=list", '[{"id":1}]');
-    await send("PUT", "key=id&merge", '{"id":"a"}\n{"id":9}\n', LINES);
-    await send("PUT", "key=id&merge", '{"id":"one"}');
-    expect((await send("DELETE", "key=c&key=9")).status).toBe(204);
+    const { status, headers } = await send("PUT", "entry=b", '{"b":[5]}');
+    expect([status, (await get("/changed", { "if-match": headers.get("etag") })).status]).toEqual([200, 200]);
+    await send("PUT", "entry=17", "text", "text/plain");
+    await send("PUT", "entry=list", '[{"id":1}]');
+    await send("PUT", "key-field=id&merge", '{"id":"a"}\n{"id":9}\n', LINES);
+    await send("PUT", "key-field=id&merge", '{"id":"one"}');
+    expect((await send("DELETE", "entry=c&entry=9")).status).toBe(204);
     expect(changed()).toEqual([
       ["a", { id: "a" }],
       ["b", { b: [5] }],
@@ -232,7 +260,7 @@ describe("a request that changes entries", () => {
       [[], "17", "17"],
     ] as [Key[], string, Key][]) {
       start(SharedSet.from(members));
-      const query = `key=${encodeURIComponent(text)}`;
+      const query = `entry=${encodeURIComponent(text)}`;
       await send("PUT", query);
       await send("PUT", query, "true");
       expect(changed()).toEqual([...members, added]);
@@ -259,11 +287,11 @@ describe("a request that changes entries", () => {
       send("PUT", "as=set&merge", JSON.stringify(members), undefined, headers);
     await Promise.all([many, [3], [1], [2]].map(members => merge(members)));
     expect(changed()).toEqual([...many.toReversed(), 1, 2, 3]);
-    const condition = { "if-match": (await get("/changed?key=1")).headers.get("etag")! };
+    const condition = { "if-match": (await get("/changed?entry=1")).headers.get("etag")! };
     const racing = [
       merge([4], condition),
-      send("PUT", "key=5", "", undefined, condition),
-      send("DELETE", "key=1", undefined, undefined, condition),
+      send("PUT", "entry=5", "", undefined, condition),
+      send("DELETE", "entry=1", undefined, undefined, condition),
     ];
     expect((await Promise.all(racing)).filter(({ status }) => status === 412)).toHaveLength(2);
   });
@@ -278,57 +306,15 @@ describe("a request that changes entries", () => {
       ["a", records],
       ["admin", [{ admin: "ada" }]],
     ]);
-    expect(await (await get("/changed?entry=admin&entry=0&key=admin")).text()).toBe("ada");
+    expect(await (await get("/changed?entry=admin&entry=0&entry=admin")).text()).toBe("ada");
     expect((await preview("changed&entry=a")).root.text).toBe(records);
     await send("PUT", "key-field=admin&replace&pin=name", records);
     expect(changed()).toEqual([["ada", { admin: "ada" }]]);
     expect(await failure(await get("/none?entry=a", {}, "PUT"))).toEqual([404, "ERR_PLASMID_NOT_FOUND"]);
   });
 
-  test("?key is refused where it could mean either an entry or a key field", async () => {
-    await loadArrow();
-    const [array, line] = ['[{"admin":"ada"}]', '{"id":1,"admin":"ada"}\n'];
-    const json = { "content-type": "application/json" };
-    const table = Buffer.concat([toArrow(tableFromArrays({ admin: ["ada"] }))].flat());
-    const untyped = [array, line, line + line, `\ufeff ${array}`, '{"\\u0061dmin" : 1}', "id,admin\n1,ada\n"];
-    const requests: [query: string, body: string | Uint8Array, headers: Record<string, string>][] = [
-      ["", array, json],
-      ["", array, { ...json, "if-match": "*" }],
-      ["&replace", array, json],
-      ["&replace", "[]", json],
-      ["", Bun.gzipSync(array), { ...json, "if-match": "*" }],
-      ["", Bun.gzipSync(array), { ...json, "if-match": "*", "content-encoding": "gzip" }],
-      ["", line, { "content-type": "text/plain" }],
-      ["", line, { "content-type": "application/x-www-form-urlencoded" }],
-      ...[...untyped.map(text => Buffer.from(text)), Bun.gzipSync(line), table].map(
-        body => ["", body, {}] as (typeof requests)[0],
-      ),
-    ];
-    for (const value of [SharedMap.from({ a: 1, admin: 2 }), new Map([["admin", 2]])]) {
-      start(value);
-      for (const [query, body, headers] of requests) {
-        const init = { method: "PUT", body, headers } as RequestInit;
-        const response = await server.fetch(`/v1/stores/main/objects/changed?key=admin${query}`, init);
-        expect([response.status, await response.text()]).toEqual([400, expect.stringContaining("?entry=admin")]);
-      }
-      expect(changed()).toEqual([...value]);
-    }
-  });
-
-  test("?key works where its meaning is clear", async () => {
-    start(SharedMap.from({ a: 1 }));
-    for (const text of ['{"sku":"a"}', "a,b", "a", "[1]"]) {
-      await send("PUT", "key=a", text, "text/plain");
-      expect(changed()).toEqual([["a", text]]);
-    }
-    await send("PUT", "key=id&replace&pin=name", '[{"id":"id"}]');
-    expect(changed()).toEqual([["id", { id: "id" }]]);
-    await send("PUT", "key=id&pin=name", '{"id":1}', LINES, { "if-match": "*" });
-    expect(changed()).toEqual([[1, { id: 1 }]]);
-  });
-
   test("is refused with a misspelt parameter, but not with a harmless one", async () => {
-    const misspelt = `keys key[] key[0] Key KEYS kye ky k key1 keyName key%3Da %20key amp;key entries entyr entry[]
+    const misspelt = `key keys key[] key[0] Key KEYS kye ky k key1 keyName key%3Da %20key amp;key entries entyr entry[]
       field fields id ids member filter[key] name prefix`.split(/\s+/);
     start(SharedMap.from({ a: 1 }));
     for (const [method, query] of [
@@ -337,7 +323,8 @@ describe("a request that changes entries", () => {
         ["PUT", `replace&${name}=a`],
       ]),
       ...["key-field=a", "entry=a&keys=b"].map(query => ["DELETE", query]),
-      ...["key=a&mrege", "replace&ass=set", "replace&key_field=a", "replace&pinn"].map(query => ["PUT", query]),
+      ...["entry=a&mrege", "replace&ass=set", "replace&key_field=a", "replace&pinn"].map(query => ["PUT", query]),
+      ...["no-pin", "nopin=1", "ttl=5s", "ttlMs=20", "expires_in=60"].map(query => ["PUT", `replace&${query}`]),
     ] as [string, string][]) {
       const response = await send(method, query, method === "PUT" ? "{}" : undefined);
       expect([query, response.status, await response.text()]).toEqual([
@@ -367,47 +354,48 @@ describe("a request that changes entries", () => {
     for (const query of ["sku=a", "_=1&user=ada"]) expect(await statusOf("DELETE", query)).toBe(400);
     expect(await statusOf("DELETE", harmless.replace(/(0.8234|k3j4h5|k123456)=1/g, "$1"))).toBe(204);
     start(SharedMap.from({ a: 1 }));
-    expect(await statusOf("PUT", `replace&name=changed&${harmless}`)).toBe(201);
+    expect(await statusOf("PUT", `replace&name=changed&${harmless}`)).toBe(200);
     expect(await statusOf("DELETE", `pin=name&${harmless}`)).toBe(204);
-    // This creates the object, so nothing can be lost.
-    expect(await statusOf("PUT", "id=7")).toBe(201);
+    expect(await statusOf("PUT", "id=7")).toBe(400);
+    expect(await statusOf("PUT", "")).toBe(201);
+    expect([await statusOf("GET", "id=7"), await statusOf("GET", `wait=0&${harmless}`)]).toEqual([400, 200]);
   });
 
   test("changes nothing if it is refused", async () => {
     const [map, set] = [SharedMap.from({ a: 1 }), SharedSet.from(["a"])];
     for (const [value, status, message, ...request] of [
-      [map, 404, "has no key", "DELETE", "key=a&key=b"],
-      [map, 400, "not valid application/json", "PUT", "key=a", ""],
-      [map, 400, "cannot change one entry", "PUT", "key=a&replace", "x", "text/plain"],
-      [map, 400, "takes one ?key", "PUT", "key=a&key=b", "1"],
+      [map, 404, "has no key", "DELETE", "entry=a&entry=b"],
+      [map, 400, "not valid application/json", "PUT", "entry=a", ""],
+      [map, 400, "records need a Content-Type", "PUT", "key-field=a&replace", "x", "text/plain"],
+      [map, 400, "takes one ?entry", "PUT", "entry=a&entry=b", "1"],
       [map, 409, "NAME_TAKEN", "PUT", "key-field=id", '[{"id":1}]'],
-      [map, 400, "takes one ?key", "PUT", "entry=a&key-field=id", '[{"id":1}]'],
+      [map, 400, "takes one ?entry", "PUT", "entry=a&key-field=id", '[{"id":1}]'],
       [map, 400, "does not go with", "PUT", "entry=id&merge", '[{"id":1}]'],
       [map, 400, "does not go with", "PUT", "entry=id&replace", '{"id":1}', LINES],
       [map, 400, "cannot change one entry", "PUT", "key-field=id&replace", '{"id":1}'],
-      [map, 409, "NAME_TAKEN", "PUT", "key=id", '{"id":1}', LINES],
-      [map, 400, "line 2", "PUT", "key=id&merge", '{"id":1}\n{}', LINES],
-      [map, 400, "does not go with ?replace", "PUT", "key=id&merge&replace", "[]"],
-      [map, 400, "?merge needs ?key", "PUT", "merge", "{}"],
-      [map, 400, "is not sorted", "PUT", "key=id&merge&sorted", "[]"],
+      [map, 409, "NAME_TAKEN", "PUT", "key-field=id", '{"id":1}', LINES],
+      [map, 400, "line 2", "PUT", "key-field=id&merge", '{"id":1}\n{}', LINES],
+      [map, 400, "does not go with ?replace", "PUT", "key-field=id&merge&replace", "[]"],
+      [map, 400, "?merge needs ?key-field", "PUT", "merge", "{}"],
+      [map, 400, "is not sorted", "PUT", "key-field=id&merge&sorted", "[]"],
       [map, 400, "the input is a set", "PUT", "as=set&merge", "[]"],
-      [map, 412, "the object exists", "PUT", "key=a", "2", undefined, { "if-none-match": "*" }],
-      [set, 400, "the input is a map", "PUT", "key=id&merge", "[]"],
-      [set, 400, "has no value", "PUT", "key=b", "false"],
-      [SharedList.from([1]), 400, "is a SharedList", "DELETE", "key=0"],
-      [new Map(map), 400, "is an ordinary value", "PUT", "key=a", "2"],
+      [map, 412, "the object exists", "PUT", "entry=a", "2", undefined, { "if-none-match": "*" }],
+      [set, 400, "the input is a map", "PUT", "key-field=id&merge", "[]"],
+      [set, 400, "has no value", "PUT", "entry=b", "false"],
+      [SharedList.from([1]), 400, "is a SharedList", "DELETE", "entry=0"],
+      [new Map(map), 400, "is an ordinary value", "PUT", "entry=a", "2"],
     ] as [Iterable<unknown>, number, string, ...Parameters<typeof send>][]) {
       start(value);
       const response = await send(...request);
       expect([response.status, await response.text()]).toEqual([status, expect.stringContaining(message)]);
       expect(changed()).toEqual([...value]);
     }
-    expect(await failure(await get("/none?key=a", {}, "DELETE"))).toEqual([404, "ERR_PLASMID_NOT_FOUND"]);
+    expect(await failure(await get("/none?entry=a", {}, "DELETE"))).toEqual([404, "ERR_PLASMID_NOT_FOUND"]);
     for (const [path, method] of [
       [`/${store.find("catalog")}`, "DELETE"],
       ["/catalog/unpin", "POST"],
     ])
-      expect(await failure(await get(`${path}?key=sku-1`, {}, method))).toEqual([400, "ERR_PLASMID_INVALID"]);
+      expect(await failure(await get(`${path}?entry=sku-1`, {}, method))).toEqual([400, "ERR_PLASMID_INVALID"]);
   });
 });
 

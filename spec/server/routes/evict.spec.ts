@@ -16,7 +16,7 @@ test("an evicted object moves to disk, or is deleted if nothing references it", 
   {
     // The refs of a closed store keep no objects alive.
     using writer = Store.open("main", { directory: server.directory });
-    writer.put(new Uint8Array(100_000).fill(1), { name: "a/cache" });
+    writer.put(new Uint8Array(100_000).fill(1), { name: "a/cache", pin: false });
     writer.put(new Uint8Array(100_000).fill(2), { name: "a/pinned", pin: true });
   }
   const stateOf = (name: string) => [...store.objects()].find(info => info.name === name)?.state;

@@ -92,6 +92,8 @@ test.skipIf(withoutDirectory)(
     const figure = (text: string, name: string) =>
       Number(new RegExp(`^plasmid_cluster_${name} (.*)$`, "m").exec(text)?.[1]);
     await until(async () => figure(await textOf(first), "needed_objects") === 2);
+    // Not earlier: without these refs, the second node only caches the objects.
+    for (const ref of there) ref[Symbol.dispose]();
     const [sender, receiver] = [await textOf(first), await textOf(second)];
     expect(["nodes", "directory_available"].map(name => figure(sender, name))).toEqual([2, 1]);
     expect(figure(sender, "sent_bytes_total")).toBeWithin(3_001_000, 3_002_000);

@@ -116,7 +116,7 @@ test("a .npy body follows the rules of names, pins and sizes", async () => {
   expect((await put(server, "n", file)).status).toBe(201);
   expect((await put(server, "n", file)).status).toBe(409);
   expect(store.stats().objects).toBe(1);
-  expect((await put(server, "n?replace&pin", file)).status).toBe(201);
+  expect((await put(server, "n?replace&pin", file)).status).toBe(200);
   expect(store.holders("n").map(({ kind }) => kind)).toEqual(["pin"]);
 });
 

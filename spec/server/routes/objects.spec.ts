@@ -5,7 +5,6 @@ import { type Table, tableFromArrays, tableFromIPC, tableToIPC } from "@uwdata/f
 import { decode, encode } from "../../../src/codec/index.ts";
 import { register, Store } from "../../../src/index.ts";
 import { listObjects } from "../../../src/server/housekeeping/list-objects.ts";
-import { objectJsonOf } from "../../../src/store/admin/object-info.ts";
 import { fromNpy, Tensor, toNpy } from "../../../src/tensor/index.ts";
 import { TestServer } from "../client.ts";
 import { ServeProcess, TestFolder } from "../serve.ts";
@@ -218,7 +217,7 @@ test("the advice in errors refers to HTTP requests", async () => {
     const response = await server.fetch(path, { method, ...(method === "PUT" && { body: "x" }) });
     return ((await response.json()) as { error: { message: string } }).error.message;
   };
-  await server.fetch(`${OBJECTS}/a`, { method: "PUT", body: "x" });
+  await server.fetch(`${OBJECTS}/a?pin=false`, { method: "PUT", body: "x" });
   expect(await message("PUT", `${OBJECTS}/a`)).toEndWith(
     "Add ?replace to rebind the name, or DELETE the other object.",
   );
@@ -233,21 +232,21 @@ test("objects can be named, replaced, pinned and awaited over HTTP", async () =>
     server.fetch(`${OBJECTS}${path}`, { method: "PUT", body: "x", headers });
   for (const name of [".", "..", "../y", "/x", "https://example.com/a/", "\ufeffa?b#c"]) {
     const path = /^\.\.?$/.test(name) ? `?name=${name}` : `/${encodeURIComponent(name)}`;
-    const response = await put(path);
+    const response = await put(`${path}${path.startsWith("?") ? "&" : "?"}pin=false`);
     expect(response.headers.get("location")).toBe(OBJECTS + path);
     expect((await response.json()) as object).toMatchObject({ name });
     expect(await (await server.fetch(OBJECTS + path)).text()).toBe("x");
   }
   expect((await put(`/plasmid:${"a".repeat(32)}@1`)).status).toBe(400);
-  expect((await put("/a")).status).toBe(201);
+  expect((await put("/a?pin=false")).status).toBe(201);
   expect((await put("/a")).status).toBe(409);
   expect((await put("/a", { "if-none-match": "*" })).status).toBe(412);
   expect((await put("/kept?pin=name")).status).toBe(201);
-  expect((await put("/kept?replace&pin=name")).status).toBe(201);
+  expect((await put("/kept?replace&pin=name")).status).toBe(200);
   expect(await (await put("/kept?replace&pin=names")).text()).toContain("pin is names: expected true, false or name");
   using store = Store.open("main", { directory: server.directory });
   expect([...store.objects()].filter(({ pins }) => pins > 0).map(({ name }) => name)).toEqual(["kept"]);
-  expect((await put("/a?replace&pin=true")).status).toBe(201);
+  expect((await put("/a?replace&pin=true")).status).toBe(200);
   const act = async (action: string) => (await server.fetch(`${OBJECTS}/a/${action}`, { method: "POST" })).status;
   expect([await act("unpin"), await act("unpin"), await act("touch")]).toEqual([204, 409, 204]);
   const waiting = server.fetch(`${OBJECTS}/later?wait=10s`);
@@ -383,7 +382,7 @@ test("an invalid cursor is reported as such, with and without an order", async (
   await using server = await TestServer.start();
   for (const name of ["a", "b"]) await server.fetch(`${OBJECTS}/${name}?pin`, { method: "PUT", body: name });
   const { cursor } = (await (await server.fetch(`${OBJECTS}?sort=bytes&limit=1`)).json()) as { cursor: string };
-  const ofOtherSorts = ["", "&sort=name", "&sort=made"].map(sort => `cursor=${cursor}${sort}`);
+  const ofOtherSorts = ["", "&sort=name", "&sort=createdAt"].map(sort => `cursor=${cursor}${sort}`);
   for (const query of ["cursor=null", "cursor=", "cursor=null&sort=name", ...ofOtherSorts]) {
     const response = await server.fetch(`${OBJECTS}?${query}`);
     expect([response.status, await response.text()]).toEqual([400, expect.stringContaining("invalid cursor")]);
@@ -401,7 +400,7 @@ test.each(["", "&sort=bytes"])("other work runs while a long page is built: limi
   const page = JSON.parse(await listObjects(store, new URLSearchParams(`limit=10000${sort}`)));
   expect([page.cursor, hasRun]).toEqual([null, true]);
   const rows = (objects: object[]) => objects.map(info => JSON.stringify(info)).sort();
-  expect(rows(page.objects)).toEqual(rows([...store.objects()].map(objectJsonOf)));
+  expect(rows(page.objects)).toEqual(rows([...store.objects()]));
 });
 
 test("unpin with an exported ref string removes only that export's pin", async () => {
@@ -416,6 +415,6 @@ test("unpin with an exported ref string removes only that export's pin", async (
     expect(await unpin(String(ref), headers)).toBe(204);
     expect(store.holders(ref).map(({ kind }) => kind)).toEqual(["handle"]);
     ref[Symbol.dispose]();
-    expect(store.holders(String(ref))).toEqual([]);
+    expect(store.contains(String(ref))).toBe(false);
   }
 });

@@ -2,11 +2,11 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../../scripts/paths.ts";
+import type { TaskRecord } from "../../../src/server/tasks/task-journal.ts";
 import { type ConnectedPool, Pool } from "../../../src/tasks/index.ts";
-import type { TaskRecord } from "../../../src/tasks/scheduler/task-journal.ts";
 import { until } from "../../support/until.ts";
 import * as tasks from "../../tasks/defined.ts";
-import { chatty } from "../monitored-tasks.ts";
+import { CHAIN, chatty, Uploader, upload } from "../monitored-tasks.ts";
 import { ServeProcess, TestFolder } from "../serve.ts";
 
 const RECENT = "/v1/stores/main/tasks/recent";
@@ -75,7 +75,7 @@ test("a failed task has its error, its stack and its log", async () => {
   // The time comes from a monotonic clock, which may drift from the time of day.
   expect(record.endMs).toBeWithin(start - 1000, Date.now() + 1000);
   const { failures } = await recent();
-  expect(failures).toMatchObject([{ id, error: expect.stringMatching(/first line$/), hasLog: true }]);
+  expect(failures).toMatchObject([{ id, error: expect.stringMatching(/first line second line$/), hasLog: true }]);
   await until(async () => (await recent()).tasks[0]!.task === "pidOf");
 });
 
@@ -99,6 +99,52 @@ test("every way to fail leaves its reason", async () => {
   expect(died).toMatchObject({ durationMs: null, endMs: expect.any(Number), error: { stack: null } });
   expect(died.error!.message).toContain(`process ${died.pid} died`);
   expect((await recent()).failures.slice(0, 3).map(({ id }) => id)).toEqual([died.id, late.id, unstorable.id]);
+});
+
+test("the stack of a task has the causes and the aggregated errors", async () => {
+  expect((await recordOf("failed", () => upload.submit())).error!.stack).toMatch(CHAIN);
+});
+
+test("an actor's method that throws, its crash and its constructor leave their reasons", async () => {
+  await using uploader = await Uploader.create();
+  await uploader.ping();
+  const thrown = await recordOf("failed", () => uploader.upload().catch(() => {}));
+  expect(thrown).toMatchObject({ task: "Uploader.upload", durationMs: expect.any(Number) });
+  expect(thrown.error).toMatchObject({ thrown: "Error: no upload", stack: expect.stringMatching(CHAIN) });
+  const crashed = await recordOf("failed", () => uploader.crash().catch(() => {}));
+  expect(crashed).toMatchObject({ task: "Uploader.crash", pid: thrown.pid });
+  expect(crashed.error!.message).toContain("is gone");
+  const broken = await recordOf("failed", () => Uploader.create({ args: [true] }).catch(() => {}));
+  expect(broken.error!.stack).toMatch(CHAIN);
+  const { tasks: all, failures } = await recent();
+  expect(failures.slice(0, 3).map(({ id }) => id)).toEqual([broken.id, crashed.id, thrown.id]);
+  expect(all.filter(({ task }) => task.startsWith("Uploader"))).toHaveLength(3);
+});
+
+test("an actor's call that times out is recorded once, and one that its caller aborts is not", async () => {
+  await using uploader = await Uploader.create();
+  const controller = new AbortController();
+  const aborted = uploader.with({ signal: controller.signal }).hang();
+  const queued = await recordOf("failed", () =>
+    uploader
+      .with({ timeout: 1 })
+      .ping()
+      .catch(() => {}),
+  );
+  controller.abort();
+  await aborted.catch(() => {});
+  await uploader.ping();
+  const running = await recordOf("failed", () =>
+    uploader
+      .with({ timeout: 100 })
+      .hang()
+      .catch(() => {}),
+  );
+  await uploader.ping();
+  expect((await recent()).tasks.filter(({ id }) => id >= queued.id)).toMatchObject([
+    { id: running.id, task: "Uploader.hang", error: expect.stringContaining("longer than 100 ms"), isActor: true },
+    { task: "Uploader.ping", error: expect.stringContaining("longer than 1 ms"), isActor: true },
+  ]);
 });
 
 test("a retried task has one record", async () => {

@@ -106,18 +106,11 @@ describe.skipIf(withoutDirectory)("the options of a node", () => {
       const [system, own] = [selfSigned(directory.folder), selfSigned(elsewhere.folder)];
       const files = ["--tls-cert-file", system.certificate, "--tls-key-file", system.key];
       const port = await directory.startOnPort("--tls-port", ...files, "--tls-ca-cert-file", own.certificate);
-      const options = [
-        ...CAPACITY,
-        "--cluster",
-        `valkeys://localhost:${port}?family=4`,
-        "--cluster-ca",
-        own.certificate,
-      ];
+      const options = [...CAPACITY, "--cluster", `valkeys://localhost:${port}`, "--cluster-ca", own.certificate];
       const withKey = (key: string) => [...options, "--cluster-cert", own.certificate, "--cluster-key", key];
       const launcher = ["env", `NODE_EXTRA_CA_CERTS=${system.certificate}`];
       await using node = new TestNode(directory, withKey(own.key), { launcher });
       await node.start();
-      expect(node.server.log).toContain("unknown query parameters (family)");
       await using mismatched = new TestNode(directory, withKey(system.key), { launcher });
       expect(await mismatched.start().catch(String)).toContain("is not the key of");
     },

@@ -3,10 +3,9 @@ import { copyFileSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { Store } from "../../../src/index.ts";
-import { PROTOCOL_HEADER, TASK_PROTOCOL } from "../../../src/tasks/protocol/messages.ts";
 import { selfSigned, withoutOpenssl } from "../../support/certificate.ts";
 import { until } from "../../support/until.ts";
-import { ServeProcess, TestFolder } from "../serve.ts";
+import { AS_CLIENT, ServeProcess, TestFolder } from "../serve.ts";
 
 const TOKENS = ["a-token-of-this-test", "another-token-of-this-test"] as const;
 
@@ -90,13 +89,12 @@ test("SIGHUP closes the open requests that a token no longer permits, and no oth
     expect(state.text).toMatch(/^HTTP.1.1 (100|101|200)/);
     return state;
   };
-  const [CONTINUE, protocol] = ["expect: 100-continue", `${PROTOCOL_HEADER}: ${TASK_PROTOCOL}`];
+  const [CONTINUE, protocol] = ["expect: 100-continue", Object.entries(AS_CLIENT)[0]!.join(": ")];
   const openAll = async (name: string) => ({
     reads: [await open(name, "GET", "events"), await open(name, "GET", "objects/late?wait=1h", CONTINUE)],
     writes: [
       await open(name, "PUT", `objects/${name}`, CONTINUE, "content-length: 2"),
       await open(name, "POST", "tasks", protocol, "connection: upgrade", "upgrade: plasmid-rpc"),
-      await open(name, "POST", "tasks", protocol, "content-length: 1000000"),
     ],
   });
   const [removed, narrowed, kept] = [await openAll("removed"), await openAll("narrowed"), await openAll("kept")];
@@ -108,7 +106,7 @@ test("SIGHUP closes the open requests that a token no longer permits, and no oth
   kept.writes[0]!.socket.write("ok");
   await until(() => [...narrowed.reads, ...kept.reads].every(({ text }) => text.includes("late")));
   await until(() => kept.writes[0]!.text.includes("201 Created"));
-  expect(kept.writes.map(({ socket }) => socket.destroyed)).toEqual([false, false, false]);
+  expect(kept.writes.map(({ socket }) => socket.destroyed)).toEqual([false, false]);
   expect(names.map(name => store.contains(name))).toEqual([false, false, true]);
   await server.logged(" reloaded");
   expect(server.log).not.toContain("failed");

@@ -49,7 +49,7 @@ test("the route returns samples from before the first request, and the current m
 test("an object that several processes hold counts once", async () => {
   using folder = new TestFolder();
   using store = Store.open("main", { directory: folder.path, capacity: "4MiB" });
-  const ref = store.put(new Uint8Array(1_000_000), { name: "weights" });
+  const ref = store.put(new Uint8Array(1_000_000), { name: "weights", pin: false });
   using _ = store.lease(ref);
   const program = `const { Store } = await import(${JSON.stringify(`${root}/src/index.ts`)});
     const store = Store.open("main", { directory: ${JSON.stringify(folder.path)} });

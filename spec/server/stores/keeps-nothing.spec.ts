@@ -44,7 +44,7 @@ test("the server holds no object after its response", async () => {
     ["/large", 201, { method: "PUT", body: large }],
     ["/large", 409, { method: "PUT", body: large }],
     ["/large", 412, { method: "PUT", body: large, headers: { "if-none-match": "*" } }],
-    ["/large?replace", 201, { method: "PUT", body: large }],
+    ["/large?replace", 200, { method: "PUT", body: large }],
     ["/large", 200],
     ["/large", 200, { method: "HEAD" }],
     ["/large", 206, { headers: { range: "bytes=5-9" } }],
@@ -81,18 +81,19 @@ test("the server holds no object after its response", async () => {
   await expectNothing(server, store);
 });
 
-test("objects that are put over HTTP without a pin are evicted when the store is full", async () => {
+test("objects that are put over HTTP with ?pin=false are evicted when the store is full", async () => {
   using folder = new TestFolder();
   const capacity = scaled(8, 32) * MIB;
   await using server = await ServeProcess.start(folder.path, ["--capacity", `${capacity}`]);
   using store = Store.open("main", { directory: folder.path });
   const body = new Uint8Array(capacity / 8);
   for (let i = 0; i < 30; i++) {
-    expect((await server.fetch(`${OBJECTS}/n${i}`, { method: "PUT", body })).status).toBe(201);
+    expect((await server.fetch(`${OBJECTS}/n${i}?pin=false`, { method: "PUT", body })).status).toBe(201);
   }
-  expect(store.stats()).toMatchObject({ evictedTotal: expect.any(Number), spilled: 0 });
-  expect((await server.fetch(`${OBJECTS}/kept?pin`, { method: "PUT", body })).status).toBe(201);
-  for (let i = 0; i < 30; i++) await server.fetch(`${OBJECTS}/n${i}?replace`, { method: "PUT", body });
+  expect(store.stats()).toMatchObject({ spilled: 0 });
+  expect(store.stats().evictedTotal).toBeGreaterThan(20);
+  expect((await server.fetch(`${OBJECTS}/kept`, { method: "PUT", body })).status).toBe(201);
+  for (let i = 0; i < 30; i++) await server.fetch(`${OBJECTS}/n${i}?replace&pin=false`, { method: "PUT", body });
   expect(store.contains("kept")).toBe(true);
 });
 

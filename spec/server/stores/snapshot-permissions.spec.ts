@@ -6,18 +6,22 @@ import { exposureOf } from "../../../src/server/process/writable-path.ts";
 import { TestServer } from "../client.ts";
 import { TestFolder } from "../serve.ts";
 
-test("--snapshot warns about a file that other users can write, and still loads it", async () => {
+test("--snapshot refuses a file that other users can write, unless they are trusted", async () => {
   using folder = new TestFolder();
   const snapshot = join(folder.path, "snapshots");
-  const run = async () => {
+  const run = async (trustSnapshot = false) => {
     let log = "";
-    const server = await TestServer.start({ snapshot }, new Log("text", line => (log += line)));
+    const server = await TestServer.start(
+      { snapshot, "trust-snapshot": trustSnapshot },
+      new Log("text", line => (log += line)),
+    );
     await server[Symbol.asyncDispose]();
     return log;
   };
-  expect(await run()).not.toContain("warning");
+  await run();
   chmodSync(join(snapshot, "main.save"), 0o666);
-  expect(await run()).toMatch(/ warning .*other users can write \S+main\.save: run chmod.*\n.*snapshot loaded/);
+  await expect(run()).rejects.toThrow(/other users can write \S+main\.save: run chmod.*--trust-snapshot/);
+  expect(await run(true)).toContain("snapshot loaded");
 });
 
 test("the permissions of every directory and link in the file's path are checked", () => {

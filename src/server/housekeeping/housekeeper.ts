@@ -78,7 +78,7 @@ export class Housekeeper {
     core.plasmid_drain(at);
     // Evictable objects need not be spilled: a put can evict them immediately.
     const evictable = this.#stats[Stats.evictable >> 2]!;
-    if (this.#stats[Stats.spillFolders >> 2] === 0) {
+    if (this.#stats[Stats.spillDirectories >> 2] === 0) {
       // The store cannot spill, so ask clients to run a GC unless enough objects are evictable. Compare object counts
       // rather than bytes, because summing the bytes would lock the store.
       if (evictable <= this.#stats[Stats.objects >> 2]! * (1 - spillFrom)) this.#requestCollection();

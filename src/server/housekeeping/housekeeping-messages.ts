@@ -1,6 +1,5 @@
 import type { CacheStats } from "../../cache/stats.ts";
 import type { ChannelReport } from "../../channel/tools.ts";
-import type { Converted } from "../../copy/convert.ts";
 import type { Message } from "../../rpc/dispatch.ts";
 
 /** Fractions of the capacity at which spilling starts and stops. */
@@ -32,8 +31,8 @@ export interface Activity {
 
 /** A request for a listing, which the thread answers with JSON. */
 export type ListRequest =
-  /** A store's channels, or a page of its objects, cache entries or counters. `list` is the query string. */
-  | { store: string; list: string; of: "objects" | "entries" | "counters" | "channels" }
+  /** A store's channels or memory use, or a page of its objects, cache entries or counters. `list` is the query string. */
+  | { store: string; list: string; of: "objects" | "entries" | "counters" | "channels" | "memory" }
   /** The caches in the server's directory. `caches` names the served stores. */
   | { caches: string[] }
   /** The `Activity` in the server's directory. `activity` names the served stores. */
@@ -48,7 +47,6 @@ export interface Commands {
   sweep: { sweep: Sweep };
   thresholds: { thresholds: SpillThresholds };
   evict: { id: number; store: string; evict: string };
-  convert: { id: number; store: string; convert: string; format: number };
   list: { id: number } & Extract<Listing, { list: string }>;
   caches: { id: number } & Extract<Listing, { caches: string[] }>;
   activity: { id: number } & Extract<Listing, { activity: string[] }>;
@@ -58,11 +56,11 @@ export interface Commands {
 
 export type Command = Message<Commands>;
 
-/** Work offloaded from a request: evicting an object by name or ref, converting one to an earlier format, or a listing. */
-export type HousekeepingRequest = Omit<Commands["evict"], "id"> | Omit<Commands["convert"], "id"> | Listing;
+/** Work offloaded from a request: evicting an object by name or ref, or a listing. */
+export type HousekeepingRequest = Omit<Commands["evict"], "id"> | Listing;
 
-/** A converted message, or a listing as JSON bytes, or just their count if the worker wrote them to the request's shared `memory`. */
-export type Body = Converted | Uint8Array | number;
+/** A listing as JSON bytes, or just their count if the worker wrote them to the request's shared `memory`. */
+export type Body = Uint8Array | number;
 
 /** Messages from the housekeeping thread to the server. */
 export interface Reports {

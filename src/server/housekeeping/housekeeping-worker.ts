@@ -1,10 +1,8 @@
-/** The housekeeping thread. It also evicts, converts and lists objects, because these can be slow. */
+/** The housekeeping thread. It also evicts and lists objects, because these can be slow. */
 
 import { attempt } from "../../base/attempt.ts";
 import { PlasmidError, StoreNotFoundError } from "../../base/errors.ts";
 import { channelReports } from "../../channel/tools.ts";
-import { type Converted, convertMessage, memoryOf } from "../../copy/convert.ts";
-import type { EncodedValue } from "../../object/item.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { dispatcher } from "../../rpc/dispatch.ts";
 import { startInterval, startTimeout } from "../../runtime/time/clock.ts";
@@ -19,6 +17,7 @@ import { Housekeeper } from "./housekeeper.ts";
 import type { Activity, Commands, Report, StoreConfig } from "./housekeeping-messages.ts";
 import { cacheTotals, listCaches } from "./list-caches.ts";
 import { listCounters, listEntries, listObjects } from "./list-objects.ts";
+import { memoryReport } from "./memory-report.ts";
 
 declare const self: Worker;
 
@@ -53,7 +52,7 @@ function reportPage(id: number, json: string, memory: SharedArrayBuffer | undefi
   self.postMessage({ id, body } satisfies Report, [body.buffer]);
 }
 
-type Result = Promise<string | Converted | undefined> | undefined;
+type Result = Promise<string | undefined> | undefined;
 
 /** Runs a request's work, and reports the result. */
 async function run(
@@ -66,8 +65,7 @@ async function run(
   try {
     const result = await work(cancelled.signal);
     if (result === undefined) report({ id });
-    else if (typeof result === "string") reportPage(id, result, request.memory);
-    else self.postMessage({ id, body: result } satisfies Report, memoryOf(result));
+    else reportPage(id, result, request.memory);
   } catch (error) {
     const { status, code, message } = httpErrorOf(error);
     report({ id, error: { status, code, message } });
@@ -111,6 +109,7 @@ const LISTS = {
   objects: listObjects,
   entries: listEntries,
   counters: listCounters,
+  memory: memoryReport,
   channels: async (store: Store) => `${JSON.stringify({ channels: channelReports(store) })}\n`,
 };
 
@@ -131,12 +130,6 @@ const dispatch = dispatcher<Commands>({
   // Parse with `ObjectRef`, not the store: a ref that the store parses would hold the object and prevent eviction.
   evict: request =>
     runOnStore(request, store => void maintenanceOf(store).evict(parseTarget(ObjectRef, request.evict))),
-  convert: request =>
-    runOnStore(request, store =>
-      store
-        .lease(ObjectRef.parse(request.convert))
-        .use(value => convertMessage(store, value as EncodedValue, request.format)),
-    ),
   cancel: ({ cancel }) => running.get(cancel)?.abort(),
 });
 

@@ -1,6 +1,4 @@
 import { WeightedSemaphore } from "../../base/async/weighted-semaphore.ts";
-import type { Converted } from "../../copy/convert.ts";
-import { idText, type ObjectRef } from "../../object/ref.ts";
 import { dispatcher } from "../../rpc/dispatch.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import { HttpError } from "../http/http-error.ts";
@@ -57,11 +55,6 @@ export class Housekeeping {
   /** Evicts an object, given by name or ref, from memory. @throws HttpError */
   async evict(store: string, target: string): Promise<void> {
     await this.#run({ store, evict: target });
-  }
-
-  /** Returns an object's message in an earlier format. @throws HttpError */
-  async convert(store: string, ref: ObjectRef, format: number): Promise<Converted> {
-    return (await this.#run({ store, convert: `plasmid:${idText(ref)}@${ref.slot >>> 0}`, format })) as Converted;
   }
 
   /**

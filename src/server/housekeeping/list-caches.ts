@@ -57,8 +57,8 @@ function cacheStores(directory: string | undefined): string[] {
 }
 
 function openCache(name: string, directory: string | undefined): Store {
-  // Don't convert a cache of an older release, whose application could no longer open it.
-  return openMessages(name, { directory, mustExist: true, convert: false, lockTimeoutMs: CACHE_LIST_LOCK_TIMEOUT_MS });
+  // Don't take over the cache of an earlier release, whose application could no longer open it.
+  return openMessages(name, { directory, mustExist: true, convert: false, lockTimeout: CACHE_LIST_LOCK_TIMEOUT_MS });
 }
 
 /** Returns a cache's statistics, the reason why they cannot be read, or undefined if there is no such cache. */

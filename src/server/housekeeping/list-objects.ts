@@ -1,22 +1,18 @@
 import { partitionPoint } from "../../base/arrays/binary-search.ts";
 import { runStepsAsync } from "../../base/async/steps.ts";
+import { attempt } from "../../base/attempt.ts";
 import { parseEntryName } from "../../cache/names.ts";
 import { ScanFlag } from "../../native/code.ts";
 import { ObjectRow } from "../../native/layout.ts";
 import { isRefText } from "../../object/ref.ts";
 import { inspectorOf } from "../../store/access.ts";
-import {
-  type ObjectInfo,
-  type ObjectRows,
-  objectJsonOf,
-  patternsOf,
-  type Scan,
-} from "../../store/admin/object-info.ts";
+import { isInternal } from "../../store/admin/internal-objects.ts";
+import { type ObjectInfo, type ObjectRows, patternsOf, type Scan } from "../../store/admin/object-info.ts";
 import type { Store } from "../../store/store.ts";
 import { prefixOfKind, StructureKind } from "../../store/structure-name.ts";
 import { counterValueOf } from "../../sync/counter.ts";
 import { badRequest, type HttpError } from "../http/http-error.ts";
-import { wholeNumber } from "../http/query.ts";
+import { flag, wholeNumber } from "../http/query.ts";
 
 const MAX_LIMIT = 10_000;
 
@@ -27,8 +23,9 @@ const KEYS = {
     // Structures precede the objects that have a name.
     return structure === undefined ? (name ?? "") : `\0${structure.name}`;
   },
-  bytes: (rows: ObjectRows, row: number) => -rows.wide(row, ObjectRow.bytes),
-  made: (rows: ObjectRows, row: number) => -rows.wide(row, ObjectRow.madeMs),
+  bytes: (rows: ObjectRows, row: number, { partBytesOf }: Selection) =>
+    -rows.wide(row, ObjectRow.bytes) - (rows.word(row, ObjectRow.references) && (partBytesOf?.(rows.info(row)) ?? 0)),
+  createdAt: (rows: ObjectRows, row: number) => -rows.wide(row, ObjectRow.madeMs),
   pins: (rows: ObjectRows, row: number) => -rows.word(row, ObjectRow.pins),
 } as const;
 
@@ -41,6 +38,8 @@ interface Selection {
   readonly scan: Scan;
   matches(rows: ObjectRows, row: number): boolean;
   describe(info: ObjectInfo): object;
+  /** The bytes that the listed size includes besides the object's own. */
+  partBytesOf?(info: ObjectInfo): number;
 }
 
 interface Page {
@@ -61,14 +60,19 @@ interface Entry {
  */
 export async function listObjects(store: Store, query: URLSearchParams, signal?: AbortSignal): Promise<string> {
   const prefix = query.get("prefix") ?? "";
+  const hasInternal = !query.has("internal") || flag(query, "internal");
+  // Only for pinned objects: finding the parts touches the object, and a listing must not affect eviction order.
+  const partBytesOf = (info: ObjectInfo) =>
+    info.name !== undefined && info.pins > 0 ? inspectorOf(store).partBytesOf(info) : 0;
   const selection: Selection = {
     scan: { patterns: patternsOf(prefix) },
-    matches: (rows, row) => prefix === "" || (rows.names(row).name?.startsWith(prefix) ?? false),
-    describe(info) {
-      // Only for pinned objects: finding the parts touches the object, and a listing must not affect eviction order.
-      const partBytes = info.name !== undefined && info.pins > 0 ? inspectorOf(store).partBytesOf(info) : 0;
-      return { ...objectJsonOf(info), ...(partBytes > 0 && { partBytes }) };
+    matches(rows, row) {
+      if (prefix === "" && hasInternal) return true;
+      const names = rows.names(row);
+      return (names.name ?? "").startsWith(prefix) && (hasInternal || !isInternal(names));
     },
+    describe: info => ({ ...info, partBytes: partBytesOf(info) || undefined }),
+    partBytesOf,
   };
   return jsonOf("objects", await runStepsAsync(pageSteps(store, query, selection), signal));
 }
@@ -82,7 +86,7 @@ export async function listEntries(store: Store, query: URLSearchParams, signal?:
       const entry = parseEntryName(rows.names(row).name ?? "");
       return entry !== undefined && [entry.key ?? "", ...entry.namespaces].some(text => text.includes(search));
     },
-    describe: ({ name, ref, bytes, createdAt }) => ({ ...parseEntryName(name!), ref, bytes, made: createdAt }),
+    describe: ({ name, ref, bytes, createdAt }) => ({ ...parseEntryName(name!), ref, bytes, createdAt }),
   };
   return jsonOf("entries", await runStepsAsync(pageSteps(store, query, selection), signal));
 }
@@ -142,18 +146,20 @@ function* listUnsorted(
 /** Scans all objects, but serializes only those that may end up on the page. */
 function* listSorted(
   store: Store,
-  { scan, matches, describe }: Selection,
+  selection: Selection,
   limit: number,
   sort: SortKey,
   after: Position | undefined,
 ): Generator<void, Page> {
+  const { scan, matches, describe } = selection;
   const entries: Entry[] = [];
   let more = false;
   for (const rows of inspectorOf(store).pages(scan)) {
     for (let row = 0; row < rows.count; row++) {
-      const key = KEYS[sort](rows, row);
+      if (!matches(rows, row)) continue;
+      const key = KEYS[sort](rows, row, selection);
       const slot = rows.word(row, ObjectRow.ref);
-      if (!matches(rows, row) || (after !== undefined && compare(key, slot, after) <= 0)) continue;
+      if (after !== undefined && compare(key, slot, after) <= 0) continue;
       if (entries.length === limit) {
         more = true;
         if (compare(key, slot, entries[limit - 1]!.position) > 0) continue;
@@ -174,12 +180,9 @@ function compare(key: Position[0], slot: number, other: Position): number {
 }
 
 function parseCursor(cursor: string, sort: string): Position {
-  try {
-    const [ownSort, key, slot] = JSON.parse(Buffer.from(cursor, "base64url").toString()) as [string, ...Position];
-    if (ownSort === sort && typeof slot === "number") return [key, slot];
-  } catch {
-    // Ignore the parse error, and report the invalid cursor below.
-  }
+  const parse = (): [string, ...Position] => [...JSON.parse(Buffer.from(cursor, "base64url").toString())] as never;
+  const [ownSort, key, slot] = attempt(parse) ?? [];
+  if (ownSort === sort && typeof slot === "number") return [key!, slot];
   throw invalidCursor();
 }
 

@@ -32,12 +32,12 @@ function nameOf(host: string): string | undefined {
   return name && canonicalHost(name);
 }
 
-/** The routes that probes and Prometheus request by IP address, which a server on 0.0.0.0 cannot know in advance. */
+/** The routes that probes and Prometheus request without a Host, or by an IP address that the server cannot know. */
 const MONITORING = /^\/(?:healthz|readyz|metrics)(?:\?|$)/;
 
-/** Whether a host is an IP address. DNS rebinding needs a name. */
-function isAddress(host: string): boolean {
-  return isIP(host.replace(/^\[(.*)\]$/, "$1")) !== 0;
+/** Whether a host is missing or an IP address. DNS rebinding needs a name. */
+function isNameless(host: string): boolean {
+  return host === "" || isIP(host.replace(/^\[(.*)\]$/, "$1")) !== 0;
 }
 
 /**
@@ -47,7 +47,7 @@ function isAddress(host: string): boolean {
 export function checkSender({ headers, url }: IncomingMessage, { hosts }: Guard): void {
   if (hosts !== undefined) {
     const host = nameOf(headers.host ?? "");
-    if (host === undefined || !(hosts.has(host) || (MONITORING.test(url!) && isAddress(host)))) {
+    if (host === undefined || !(hosts.has(host) || (MONITORING.test(url!) && isNameless(host)))) {
       throw new HttpError(421, "ERR_PLASMID_HOST", "the Host header does not name this server: see --allow-host");
     }
   }

@@ -19,7 +19,6 @@ const STATUS: Record<string, number> = {
   ENCODE: 400,
   DECODE: 400,
   LINK: 401,
-  LINK_VERSION: 400,
   NOT_FOUND: 404,
   NO_KEY: 404,
   NO_STORE: 404,

@@ -107,7 +107,6 @@ export async function listenOnTcp(settings: ServeSettings & { listen: string }, 
     const certificate = read();
     Object.assign(guard, { tokens, hosts: hosts(allowed) });
     closeRevoked(guard);
-    // The secret may be a write token that has just been removed, and still lets its holder act as a node.
     const needRestart = settings.cluster !== undefined && tokens.nodeSecret !== nodeSecret ? ["node secret"] : [];
     const { server, end } = current;
     if (certificate === undefined || (server.listening && isSame(certificate, current.certificate!)))

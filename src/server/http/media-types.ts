@@ -1,4 +1,4 @@
-import { decoderOf, encodingNamed, invalidText } from "../../base/text/text-file.ts";
+import { decoderOf, decodeStrictly, encodingNamed } from "../../base/text/text-file.ts";
 import { HttpError } from "./http-error.ts";
 
 /** Matches one element of a comma-separated header. The closing quote is optional, to avoid backtracking. */
@@ -24,6 +24,11 @@ export function essenceOf(mediaType: string): string {
   return mediaType.split(";", 1)[0]!.trim().toLowerCase();
 }
 
+/** The q-value of an element of Accept or Accept-Encoding, from 0 to 1. */
+export function qualityOf(element: string): number {
+  return Math.min(1, Number(parametersOf(element).get("q") ?? 1) || 0);
+}
+
 const MESSAGE_TYPE = "application/x-plasmid";
 
 /** One element of an Accept header, such as `text/*;q=0.5`. */
@@ -32,19 +37,16 @@ interface MediaRange {
   quality: number;
   /** How well the parameters match: 1 for `charset=utf-8` (all text is UTF-8), 0 for none, -1 for unsupported ones. */
   fit: number;
-  /** The parameter `format` of Plasmid's own type: the latest message format that the client can read. */
-  format: number;
 }
 
 function mediaRangeOf(range: string): MediaRange {
   const parameters = parametersOf(range);
-  const quality = Math.min(1, Number(parameters.get("q") ?? 1) || 0);
   parameters.delete("q");
   const type = essenceOf(range);
-  const format = Number(parameters.get("format") ?? 1);
+  // A message names its own format, so this parameter selects nothing.
   if (type === MESSAGE_TYPE) parameters.delete("format");
   const isUtf8 = parameters.size === 1 && /^utf-?8$/.test(parameters.get("charset") ?? "");
-  return { type, quality, format, fit: isUtf8 ? 1 : parameters.size === 0 ? 0 : -1 };
+  return { type, quality: qualityOf(range), fit: isUtf8 ? 1 : parameters.size === 0 ? 0 : -1 };
 }
 
 /** Returns the acceptable formats, best first. Each gets the q-value of the most specific range that matches it. */
@@ -70,14 +72,6 @@ export function accepted<F extends { type: string }>(header: string | undefined,
   return [...new Set([...ranked(fitting, forms), ...ranked(ranges, forms)])];
 }
 
-/** The latest message format that an Accept header allows, as in `application/x-plasmid; format=2`. */
-export function acceptedFormat(header: string | undefined): 1 | 2 | 3 {
-  const ranges = listOf(header ?? "").map(mediaRangeOf);
-  const allows = (min: number) =>
-    ranges.some(({ type, format, quality }) => type === MESSAGE_TYPE && format >= min && quality > 0);
-  return allows(3) ? 3 : allows(2) ? 2 : 1;
-}
-
 /** Charset names for Latin-1. TextDecoder would decode them as windows-1252, which differs from 0x80 on. */
 const LATIN_1 = /^(?:iso[-_]?8859-?1(?::1987)?|latin-?1|l1)$/;
 const ASCII = /^(?:(?:us-)?ascii|ansi_x3\.4-1968)$/;
@@ -101,10 +95,5 @@ export function decodeExactly(body: Uint8Array, contentType = ""): string {
   // The byte-order mark is stripped only for UTF-16 (RFC 2781).
   const hasMark = charsetOf(contentType) === "utf-16";
   const encoding = hasMark && body[0] === 0xfe && body[1] === 0xff ? "utf-16be" : encodingOfType(contentType);
-  const decoder = decoderOf(encoding, { fatal: true, ignoreBOM: !hasMark });
-  try {
-    return decoder.decode(body, { stream: false });
-  } catch (error) {
-    throw decoder.encoding === "utf-8" ? invalidText(body, "utf-8") : error;
-  }
+  return decodeStrictly(decoderOf(encoding, { fatal: true, ignoreBOM: !hasMark }), body);
 }

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { badRequest, HttpError } from "./http-error.ts";
-import { listOf } from "./media-types.ts";
+import { essenceOf, listOf, qualityOf } from "./media-types.ts";
 
 /** The subset of a request that is available in a process without its connection. */
 export type RequestHead = Pick<IncomingMessage, "method" | "headers">;
@@ -11,6 +11,21 @@ const CLOSE = { connection: "close" };
 /** Lists the codings in a Transfer-Encoding or Content-Encoding header, except `identity`. */
 function codingsOf(header: string): string[] {
   return listOf(header.toLowerCase()).filter(coding => coding !== "identity");
+}
+
+/** Whether the body has the content coding gzip, and no other. `x-gzip` is its old name (RFC 9110, section 8.4.1.3). */
+export function declaresGzip({ headers }: RequestHead): boolean {
+  return /^(?:x-)?gzip$/.test(codingsOf(headers["content-encoding"] ?? "").join());
+}
+
+/** Responses have no content coding. @throws HttpError if the client refuses that (RFC 9110, section 12.5.3) */
+export function checkAcceptEncoding({ headers }: RequestHead): void {
+  const header = headers["accept-encoding"];
+  if (!header?.includes(";")) return;
+  const find = (coding: string) => listOf(header).find(element => essenceOf(element) === coding);
+  if (qualityOf(find("identity") ?? find("*") ?? "") > 0) return;
+  const message = "the server does not compress responses: allow identity in Accept-Encoding";
+  throw new HttpError(406, "ERR_PLASMID_TYPE", message, { vary: "accept-encoding" });
 }
 
 /** Rejects framings that Bun's parser accepts but does not decode correctly (RFC 9112, section 6). @throws HttpError */
@@ -31,11 +46,12 @@ export function checkFraming({ headers, httpVersion, method }: IncomingMessage):
 }
 
 /** @throws HttpError unless the body is the whole content of one media type, without an encoding other than `coding` */
-export function checkContent({ headers, rawHeaders }: IncomingMessage, coding?: "gzip"): void {
+export function checkContent(request: IncomingMessage, coding?: "gzip"): void {
+  const { headers, rawHeaders } = request;
   if (headers["content-range"] !== undefined) throw badRequest("an object is put as a whole, without Content-Range");
   const encoding = headers["content-encoding"];
-  if (encoding !== undefined && codingsOf(encoding).length > 0 && codingsOf(encoding).join() !== coding) {
-    const message = `the server does not decode ${encoding}: send the bytes as they are, without Content-Encoding`;
+  if (encoding !== undefined && codingsOf(encoding).length > 0 && !(coding === "gzip" && declaresGzip(request))) {
+    const message = `the server does not decode ${encoding} for this request: send the bytes as they are, without Content-Encoding`;
     throw new HttpError(415, "ERR_PLASMID_TYPE", message, { "accept-encoding": coding ?? "identity" });
   }
   // Check `rawHeaders` for conflicting Content-Type headers, because `headers` holds only the first.

@@ -33,6 +33,7 @@ const COMMON_ERRORS = {
   403: "cross-origin request, or read-only token",
   421: "the Host header does not name this server",
 };
+const GET_ERRORS = { 406: "Accept-Encoding excludes identity" };
 const TOKEN_ERRORS = { 401: "the token is missing or invalid" };
 
 /** Builds the OpenAPI 3.1 document for the routes. */
@@ -69,6 +70,7 @@ function operationOf<Context>(route: Route<Context>): object {
     .replace(/\{(\w+)\}/g, "by-$1")
     .split(/[^a-z0-9]+/i)
     .filter(word => word !== "");
+  const errors = { ...COMMON_ERRORS, ...(method === "GET" && GET_ERRORS), ...(access !== null && TOKEN_ERRORS) };
   return {
     operationId: [method.toLowerCase(), ...words].join("-"),
     summary: about,
@@ -81,9 +83,10 @@ function operationOf<Context>(route: Route<Context>): object {
     ...(accepts !== undefined && { requestBody: { required: true, content: contentOf(accepts) } }),
     responses: {
       ...Object.fromEntries(
-        Object.entries({ ...COMMON_ERRORS, ...(access !== null && TOKEN_ERRORS), ...answers }).map(
-          ([status, description]) => [status, responseOf(Number(status), description, gives)],
-        ),
+        Object.entries({ ...errors, ...answers }).map(([status, description]) => [
+          status,
+          responseOf(Number(status), description, gives),
+        ]),
       ),
       default: { description: "any other error", content: ERROR_CONTENT },
     },

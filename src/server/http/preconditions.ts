@@ -55,3 +55,10 @@ export function unmetPrecondition({ headers }: RequestHead, current: Validators 
 export function isCreateOnly({ headers }: RequestHead): boolean {
   return headers["if-none-match"] === "*" && headers["if-match"] === undefined;
 }
+
+/** Refuses a request that is meant for another run of the server, in which names and ids may mean something else. */
+export function checkRun({ headers }: RequestHead, run: string): void {
+  if ((headers["plasmid-run"] ?? run) === run) return;
+  const message = "the server has restarted, so the request had no effect: get the current run from /v1/stores";
+  throw new HttpError(412, "ERR_PLASMID_RESTARTED", message);
+}

@@ -10,17 +10,17 @@ export function flag(query: URLSearchParams, name: string, choices = "true or fa
   throw badRequest(`${name} is ${value}: expected ${choices}`);
 }
 
+/** Parses `?pin`, for a request that binds a name. */
+export function pinOf(query: URLSearchParams): boolean | "name" {
+  return (query.get("pin") ?? "name") === "name" ? "name" : flag(query, "pin", "true, false or name");
+}
+
 /** Parses an integer parameter from `min` to `max`, such as `limit=50`. Returns `fallback` if it is absent. */
 export function wholeNumber(query: URLSearchParams, name: string, fallback: number, max: number, min = 1): number {
   const value = query.get(name);
   const number = Number(value ?? fallback);
   if (isIntegerIn(number, min, max)) return number;
   throw badRequest(`${name} is ${value}: expected an integer from ${min} to ${max}`);
-}
-
-/** Returns the keys that `?entry` and its older spelling `?key` give, in their order. */
-export function entryKeys(query: URLSearchParams): string[] {
-  return query.size === 0 ? [] : [...query].flatMap(([name, key]) => (name === "entry" || name === "key" ? [key] : []));
 }
 
 const MAX_SECONDS = 3600;

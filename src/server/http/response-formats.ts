@@ -1,13 +1,13 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { DecodeError, EncodeError } from "../../codec/index.ts";
 import { isTable, toArrow, toArrowPieces } from "../../formats/arrow.ts";
-import { DATA_FORMATS, type DataFormat, encodedFormat } from "../../formats/data-formats.ts";
-import { explainFormat, type OwnFormat, reasonOf } from "../../formats/file-formats.ts";
+import { DATA_FORMATS, type DataFormat } from "../../formats/data-formats.ts";
+import { explainFormat, mayBeValid, type OwnFormat, reasonOf } from "../../formats/file-formats.ts";
 import type { Pieces } from "../../formats/pieces.ts";
-import { toJson } from "../../formats/to-json.ts";
+import { JsonLossError, toJson } from "../../formats/to-json.ts";
 import { LongText } from "../../object/long-text.ts";
 import { HttpError } from "./http-error.ts";
-import { accepted, acceptedFormat, decodeExactly, essenceOf } from "./media-types.ts";
+import { accepted, decodeExactly, essenceOf } from "./media-types.ts";
 import type { RequestHead } from "./message.ts";
 
 export const OCTETS = "application/octet-stream";
@@ -35,9 +35,6 @@ export const OFFERS: readonly Offer[] = [
     pieces: value => toArrowPieces(value as Parameters<typeof toArrow>[0], "file"),
   },
 ];
-
-const offersWith = (encoded: Offer) => OFFERS.map(offer => (offer.name === "encoded" ? encoded : offer));
-const OFFERS_BY_FORMAT = { 1: OFFERS, 2: offersWith(encodedFormat(2)), 3: offersWith(encodedFormat(3)) };
 
 export const FORM_TYPES: readonly string[] = OFFERS.map(({ type }) => type);
 
@@ -74,8 +71,10 @@ export function asBodyOf<T>(type: string, body: Uint8Array, read: () => T): T {
     return read();
   } catch (error) {
     if (error instanceof HttpError) throw error;
-    const reason = reasonOf(error, explainFormat(body, formatOfType(type), howToSend));
-    throw new HttpError(400, "ERR_PLASMID_BODY", `the body is not valid ${type}: ${reason}`, {}, { cause: error });
+    const explanation = explainFormat(body, formatOfType(type), howToSend);
+    const problem = mayBeValid(error, explanation) ? "cannot be stored" : `is not valid ${type}`;
+    const message = `the body ${problem}: ${reasonOf(error, explanation)}`;
+    throw new HttpError(400, "ERR_PLASMID_BODY", message, {}, { cause: error });
   }
 }
 
@@ -104,8 +103,7 @@ export function typeOf({ headers }: RequestHead): string {
 let lastAccepted = { header: undefined as string | undefined, offers: OFFERS };
 
 function acceptedOffers(header: string | undefined): readonly Offer[] {
-  if (header !== lastAccepted.header)
-    lastAccepted = { header, offers: accepted(header, OFFERS_BY_FORMAT[acceptedFormat(header)]) };
+  if (header !== lastAccepted.header) lastAccepted = { header, offers: accepted(header, OFFERS) };
   return lastAccepted.offers;
 }
 
@@ -136,7 +134,7 @@ export function bodyOf(value: unknown, accept: string | undefined): Body | Promi
   if (form === undefined) {
     const fitting = OFFERS.filter(form => form.fits(value));
     const canApproximate = fitting.length === 1 || isTable(value);
-    if (hasJson && canApproximate) return approximateJson(value);
+    if (hasJson && canApproximate) return approximateJson(value, accept);
     const types = fitting.map(({ type }) => type);
     throw unacceptable(`the value is available as: ${(canApproximate ? [JSON_TYPE, ...types] : types).join(", ")}`);
   }
@@ -155,13 +153,13 @@ export function bodyOf(value: unknown, accept: string | undefined): Body | Promi
       throw unacceptable(
         `the value cannot be encoded outside its store, so get it as application/json: ${error.message}`,
       );
-    return approximateJson(value);
+    return approximateJson(value, accept);
   }
 }
 
-/** Whether `bodyOf` falls back to JSON for a table. */
-export function isSentAsJson(table: unknown, accept: string | undefined): boolean {
-  return !acceptedOffers(accept).some(({ fits }) => fits(table));
+/** Whether `bodyOf` falls back to JSON for a table or a collection. */
+export function isSentAsJson(value: unknown, accept: string | undefined): boolean {
+  return !acceptedOffers(accept).some(({ fits }) => fits(value));
 }
 
 /** Maximum nested values converted to JSON for one response. More would block other requests for too long. */
@@ -170,12 +168,16 @@ const MAX_VALUES = 1_000_000;
 /** Maximum length of a table's JSON. A small table can expand enormously if it uses run-end or dictionary encoding. */
 const MAX_TABLE_CHARACTERS = 2 ** 27;
 
-function approximateJson(value: unknown): Body {
+function approximateJson(value: unknown, accept = ""): Body {
+  // Only a client that names JSON has chosen its limits.
+  const isLossless = !accept.toLowerCase().includes(JSON_TYPE);
   const maxLength = isTable(value) ? MAX_TABLE_CHARACTERS : undefined;
   try {
-    return { type: JSON_TYPE, bytes: Buffer.from(toJson(value, { maxValues: MAX_VALUES, maxLength })) };
+    return { type: JSON_TYPE, bytes: Buffer.from(toJson(value, { maxValues: MAX_VALUES, maxLength, isLossless })) };
   } catch (error) {
     if (error instanceof DecodeError) throw error;
+    if (error instanceof JsonLossError)
+      throw unacceptable(`${error.message}: read it with the library, or ask for ${JSON_TYPE} to get the rest`);
     throw unacceptable(`${(error as Error).message}: get it as application/x-plasmid, or read it with the library`);
   }
 }

@@ -20,8 +20,6 @@ export interface Route<Context> {
   isEndless?: boolean;
   query?: readonly Parameter[];
   headers?: readonly Parameter[];
-  /** For a route with write access: whether a request can neither delete nor replace anything. Default: it can. */
-  isAdditive?(call: Call<Context>): boolean;
   /** Accepted media types of the request body. */
   accepts?: readonly string[];
   /** Response descriptions by status, excluding errors common to all routes. */

@@ -16,13 +16,12 @@ interface Token {
  */
 export class Tokens {
   readonly #tokens: Token[] = [];
-  /** The cluster's shared secret: the `node` line, or else the first write token. */
+  /** The cluster's shared secret: the `node` line. */
   readonly nodeSecret: string | undefined;
 
-  /** @throws SettingsError if other users can read the file, or a line is malformed */
+  /** @throws SettingsError if other users can read the file, a line is malformed, or the node secret is also a token */
   constructor(file: string) {
     const lines = [...readSecretFile(file).split("\n").entries()].filter(([, line]) => !/^\s*(#|$)/.test(line));
-    const secrets = new Map<string, string>();
     for (const [i, line] of lines) {
       const match = /^(?:(read|write|node)\s+)?(\S{16,})$/.exec(line.trim());
       // Among other lines, a missing kind is more likely a mistake, which must not grant write access.
@@ -32,10 +31,12 @@ export class Tokens {
             "The first word is optional if the file has only one token",
         );
       const [, kind = "write", token] = match as unknown as [string, string | undefined, string];
-      if (!secrets.has(kind)) secrets.set(kind, token);
-      if (kind !== "node") this.#tokens.push({ access: kind as Access, digest: hash("sha256", token, "buffer") });
+      if (kind === "node") this.nodeSecret ??= token;
+      else this.#tokens.push({ access: kind as Access, digest: hash("sha256", token, "buffer") });
     }
-    this.nodeSecret = secrets.get("node") ?? secrets.get("write");
+    // Whoever has the secret can read every object as a node, even after the token has been revoked.
+    if (this.nodeSecret !== undefined && this.accessOf(this.nodeSecret) !== undefined)
+      throw new SettingsError(`the node secret in ${file} is also a token: give it a random value of its own`);
     if (this.#tokens.length === 0)
       throw new SettingsError(`the token file ${file} has no token: add a line "read TOKEN" or "write TOKEN"`);
   }

@@ -8,12 +8,14 @@ import caches from "./client/caches.ts" with { type: "text" };
 import channels from "./client/channels.ts" with { type: "text" };
 import chart from "./client/chart.ts" with { type: "text" };
 import cluster from "./client/cluster.ts" with { type: "text" };
+import connection from "./client/connection.ts" with { type: "text" };
 import counters from "./client/counters.ts" with { type: "text" };
 import elements from "./client/elements.ts" with { type: "text" };
 import events from "./client/events.ts" with { type: "text" };
 import heap from "./client/heap.ts" with { type: "text" };
 import history from "./client/history.ts" with { type: "text" };
 import main from "./client/main.ts" with { type: "text" };
+import memory from "./client/memory.ts" with { type: "text" };
 import object from "./client/object.ts" with { type: "text" };
 import objects from "./client/objects.ts" with { type: "text" };
 import overview from "./client/overview.ts" with { type: "text" };
@@ -43,12 +45,14 @@ export default {
   "channels.ts": channels,
   "chart.ts": chart,
   "cluster.ts": cluster,
+  "connection.ts": connection,
   "counters.ts": counters,
   "elements.ts": elements,
   "events.ts": events,
   "heap.ts": heap,
   "history.ts": history,
   "main.ts": main,
+  "memory.ts": memory,
   "object.ts": object,
   "objects.ts": objects,
   "overview.ts": overview,

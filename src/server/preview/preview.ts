@@ -1,4 +1,5 @@
 import type { Table } from "@uwdata/flechette";
+import { unpackEntry } from "../../cache/entry.ts";
 import { DecodeError, decode } from "../../codec/index.ts";
 import { treeLines } from "../../codec/inspect/print-tree.ts";
 import { readTree } from "../../codec/inspect/tree.ts";
@@ -24,15 +25,23 @@ const MAX_LINES = 300;
 /** A preview loads a larger spilled object from disk only on request. */
 export const MAX_RESTORED_BYTES = 2 ** 20;
 
+interface PreviewOptions {
+  /** Selects one entry of the value. */
+  keys?: readonly string[];
+  maxNodes?: number;
+  /** Whether the object is in a cache's store, which wraps each value with its timestamps. */
+  isInCache?: boolean;
+}
+
 /**
- * Builds a preview of bounded size, without running any code stored in the value. `keys` selects one entry.
+ * Builds a preview of bounded size, without running any code stored in the value.
  *
  * @throws as `entryAt`
  */
 export function previewOf(
   { inband, buffers, references }: EncodedValue,
   parts: PartMessages = new Map(),
-  { keys = [], maxNodes }: { keys?: readonly string[]; maxNodes?: number } = {},
+  { keys = [], maxNodes, isInCache }: PreviewOptions = {},
 ): Preview {
   if (inband.length > MAX_BYTES) return { kind: "too-large", bytes: inband.length };
   const options = { unknown: "keep", maxElements: MAX_ELEMENTS } as const;
@@ -42,8 +51,9 @@ export function previewOf(
     );
     const value = withLongTables(() => decode(inband, { ...options, buffers, references: table }));
     if (value === LONG_MESSAGE) return { kind: "too-large", bytes: bufferBytes(buffers) };
+    const entry = isInCache ? unpackEntry(value) : undefined;
     // Building the preview can fail too, because it decodes the first entries of collections.
-    return previewValue(entryAt(value, keys), maxNodes);
+    return previewValue(entryAt(entry === undefined ? value : entry.value, keys), maxNodes);
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
     const lines = treeLines(readTree(inband, { depth: 6, items: 30, buffers }));
@@ -98,12 +108,11 @@ function shortest(float: number): number {
 /** Builds a histogram from a sample of the elements. Returns undefined if it has under two distinct finite values. */
 function histogramOf(tensor: Tensor): Histogram | undefined {
   const { size } = tensor;
-  const step = Math.max(1, size / SAMPLE);
   const values: number[] = [];
   let low = Number.POSITIVE_INFINITY;
   let high = Number.NEGATIVE_INFINITY;
-  for (let at = 0; at < size; at += step) {
-    const value = Number(elementAt(tensor, Math.floor(at)));
+  for (const at of sampleOf(size)) {
+    const value = Number(elementAt(tensor, at));
     if (!Number.isFinite(value)) continue;
     values.push(value);
     if (value < low) low = value;
@@ -113,5 +122,18 @@ function histogramOf(tensor: Tensor): Histogram | undefined {
   if (!(width > 0 && width < Number.POSITIVE_INFINITY)) return undefined;
   const counts = new Array<number>(BINS).fill(0);
   for (const value of values) counts[Math.min(BINS - 1, Math.floor(((value - low) / width) * BINS))]!++;
-  return { low, high, counts, sample: values.length };
+  return { low, high, counts, sample: values.length, isSample: size > SAMPLE };
+}
+
+/**
+ * Yields all indexes, or a random one from each of `SAMPLE` equal ranges. A fixed stride would see only one channel of
+ * interleaved data. The seed is constant, so that an object's preview doesn't change.
+ */
+function* sampleOf(size: number): Generator<number, void> {
+  const count = Math.min(size, SAMPLE);
+  let seed = 0;
+  for (let i = 0; i < count; i++) {
+    yield Math.floor((i + seed / 2 ** 32) * (size / count));
+    seed = (Math.imul(seed, 1_664_525) + 1_013_904_223) >>> 0;
+  }
 }

@@ -17,8 +17,10 @@ export interface Histogram {
   low: number;
   high: number;
   counts: number[];
-  /** Number of elements sampled, at even intervals across the array. */
+  /** Number of elements counted. Only finite ones are. */
   sample: number;
+  /** Whether those are a random sample, which may lack the array's extremes. */
+  isSample: boolean;
 }
 
 /** The fields of `ChannelReport` that the page uses. */

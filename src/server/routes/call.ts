@@ -45,12 +45,10 @@ export function sendReport(call: ServerCall, build: Build<unknown>): Promise<voi
 
 /** The query parameters of a listing that comes in pages. */
 export const PAGING: readonly Parameter[] = [
-  { name: "sort", about: "name, bytes, made or pins; the largest and newest come first" },
+  { name: "sort", about: "name, bytes, createdAt or pins; the largest and newest come first" },
   { name: "limit", about: "objects per page, at most 10,000 (default 100)", type: "integer" },
   { name: "cursor", about: "the cursor returned with the previous page" },
 ];
-
-export const KEY_ALIAS: Parameter = { name: "key", about: "the same as `entry`" };
 
 /** Sends a listing that the housekeeping thread builds. */
 export function sendListing(call: ServerCall, request: ListRequest): Promise<void> {
@@ -80,4 +78,11 @@ async function sendReportText(call: ServerCall, build: Build<Uint8Array>): Promi
   } finally {
     release?.();
   }
+}
+
+/** Returns the Location of a name below `path`. Clients strip "." and ".." from paths, so those go in the query. */
+export function locationOf({ context }: ServerCall, path: string, name: string, parameters = {}): string {
+  const isDots = /^\.\.?$/.test(name);
+  const query = String(new URLSearchParams({ ...(isDots && { name }), ...parameters }));
+  return `${context.settings.basePath}${path}${isDots ? "" : `/${encodeURIComponent(name)}`}${query && `?${query}`}`;
 }

@@ -5,19 +5,15 @@ import { SharedMap } from "../../collections/index.ts";
 import { ENTRIES } from "../../collections/read/entries.ts";
 import { dueMergeStart } from "../../collections/versions/merge-policy.ts";
 import { checkKeyed, withoutSpelled } from "../../formats/change-collection.ts";
-import { isGzip } from "../../formats/chunks.ts";
 import { isCollection } from "../../formats/collections.ts";
 import { keyToSet } from "../../formats/entry.ts";
-import { fieldOf } from "../../formats/members.ts";
 import { isRefText, type ObjectRef } from "../../object/ref.ts";
 import { valuesOf } from "../../store/access.ts";
-import type { UpdateOptions } from "../../store/update/update-options.ts";
 import { badRequest, HttpError } from "../http/http-error.ts";
 import { isConditional } from "../http/preconditions.ts";
-import { entryKeys } from "../http/query.ts";
-import { formatOfType, parseBody, typeOf } from "../http/response-formats.ts";
+import { pinOf } from "../http/query.ts";
+import { parseBody } from "../http/response-formats.ts";
 import { type JobCall, SlowJob } from "./jobs.ts";
-import { ambiguousKey, keyOf, resemblesRecords } from "./key-meaning.ts";
 import { checkPreconditions } from "./object-tags.ts";
 
 export type Change = (old: unknown) => unknown;
@@ -34,9 +30,10 @@ function isSlowToStore(value: unknown): boolean {
 }
 
 /** Updates a name atomically, if the request's preconditions hold. Returns the new version. @throws HttpError, SlowJob */
-export async function updateName(call: JobCall, change: Change, pin?: UpdateOptions["pin"]): Promise<ObjectRef> {
+export async function updateName(call: JobCall, change: Change): Promise<ObjectRef> {
   const { store, name } = call;
   if (isRefText(name)) throw badRequest("a ref names one immutable version: to change entries, give the name");
+  const pin = pinOf(call.query);
   const checked = (old: unknown) => {
     // If the name already has a later version than `old`, the put fails and the update tries again.
     if (isConditional(call.request)) checkPreconditions(call.request, store, name);
@@ -55,23 +52,19 @@ export async function updateName(call: JobCall, change: Change, pin?: UpdateOpti
 /** @throws (rejects) HttpError */
 export async function removeEntries(call: JobCall): Promise<void> {
   const { query, store, name } = call;
-  await updateName(call, old => withoutSpelled(old, entryKeys(query), { store: store.name, name }));
+  await updateName(call, old => withoutSpelled(old, query.getAll("entry"), { store: store.name, name }));
 }
 
-/** Returns the change that sets one entry to a body. @throws (rejects) HttpError if `?key` may name a field of the body */
-export async function entryChange(call: JobCall, body: Uint8Array): Promise<Change> {
+/** Returns the change that sets one entry to a body. Each attempt reports whether the key existed. */
+export function entryChange(call: JobCall, body: Uint8Array, onKey: (exists: boolean) => void): Change {
   const { request, query, store, name, allowClasses } = call;
-  const text = keyOf(call)!;
-  const isJson = formatOfType(typeOf(request)) === "json";
-  const mayBeField = query.has("key");
-  // curl and fetch send a media type even if the user has chosen none, so bytes and text may be records too.
-  if (mayBeField && (isJson ? isGzip(body) : await resemblesRecords(body, text))) throw ambiguousKey(call);
+  const text = query.get("entry")!;
   // An empty body suits a set, whatever its media type.
   const value = body.length === 0 ? undefined : parseBody(request, body, allowClasses);
-  if (mayBeField && isJson && Array.isArray(value) && fieldOf(value[0], text) !== undefined) throw ambiguousKey(call);
   return old => {
     const collection = checkKeyed(old, { store: store.name, name });
     const key = keyToSet(collection, text);
+    onKey(collection.has(key));
     if (collection instanceof SharedMap)
       return collection.with([[key, body.length === 0 ? parseBody(request, body, allowClasses) : value]]);
     if (body.length === 0 || value === true) return collection.with([key]);

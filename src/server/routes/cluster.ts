@@ -8,14 +8,16 @@ import { timeoutSignal } from "../../runtime/time/clock.ts";
 import type { ServerCall, ServerContext, ServerRoute } from "../context.ts";
 import { readBody } from "../http/body.ts";
 import { badRequest, HttpError, stoppingError } from "../http/http-error.ts";
+import { checkContent } from "../http/message.ts";
 import { evaluatePreconditions, isConditional, isCreateOnly, UNTAGGED } from "../http/preconditions.ts";
+import { flag } from "../http/query.ts";
 import { sendJson } from "../http/send.ts";
 import { MAX_NAME_WAIT_MS } from "../timeouts.ts";
-import { nodeOf, requestSignal } from "./call.ts";
+import { locationOf, nodeOf, requestSignal } from "./call.ts";
 
 const MAX_PUBLICATION_BYTES = 4096;
 
-function infoOf({ epoch: _epoch, version: _version, tasks, load, ...info }: NodeStatus): object {
+function infoOf({ epoch: _epoch, release: _release, tasks, load, ...info }: NodeStatus): object {
   return { ...info, ...codeOfNode({ tasks }), ...usageOfNode({ tasks, load }) };
 }
 
@@ -24,6 +26,7 @@ async function readPublication(
   request: IncomingMessage,
   context: ServerContext,
 ): Promise<{ ref: string; replace: boolean }> {
+  checkContent(request);
   const body = await readBody(request, MAX_PUBLICATION_BYTES, context.stalls);
   const { ref, replace = false } = attempt(() => JSON.parse(new TextDecoder().decode(body))) ?? {};
   if (typeof ref === "string" && typeof replace === "boolean") return { ref, replace };
@@ -43,7 +46,7 @@ async function lookUp(call: ServerCall): Promise<void> {
   const wait = query.get("wait") ?? "false";
   // The parameter is also a flag, so 1 means true.
   const waitMs = wait === "false" ? 0 : wait === "1" ? undefined : parseTime(wait);
-  const timeout = query.get("timeoutMs") ?? query.get("timeout") ?? waitMs ?? MAX_NAME_WAIT_MS;
+  const timeout = query.get("timeout") ?? waitMs ?? MAX_NAME_WAIT_MS;
   const timeoutMs = Math.min(tryParseDuration(timeout) ?? Number(timeout), MAX_NAME_WAIT_MS);
   if (!(timeoutMs >= 0)) throw badRequest("the timeout must be a number of milliseconds, or a duration such as 5s");
   const signal = waitMs !== 0 ? AbortSignal.any([requestSignal(call), timeoutSignal(timeoutMs)]) : undefined;
@@ -81,7 +84,6 @@ function routesFor(path: string): ServerRoute[] {
         { name: "wait", about: "how long to wait until a node publishes it, such as 5s; true: until the timeout" },
         { name: "unless", about: "with wait: a ref; waits until the name is published for another one, or removed" },
         { name: "timeout", about: "how long to wait, at most an hour: milliseconds, or a duration such as 5s" },
-        { name: "timeoutMs", about: "the deprecated name of `timeout`", type: "integer" },
       ],
       answers: { 200: "the ref", 404: "no node has published the name", 503: "the directory cannot be reached" },
       handle: lookUp,
@@ -89,18 +91,31 @@ function routesFor(path: string): ServerRoute[] {
     {
       method: "PUT",
       path,
-      query: named,
-      about: "Publishes a cluster-wide name for an object on this node.",
+      query: [...named, { name: "pin", about: "false: the name does not keep the object", type: "boolean" }],
+      about: "Publishes a cluster-wide name for an object on this node, which stays as long as it has the name.",
       access: "write",
       accepts: ["application/json"],
-      answers: { 204: "published", 409: "the name is taken", 412: UNMET, 503: "the directory cannot be reached" },
+      answers: {
+        201: "published",
+        204: "the name was published already, and has this ref now",
+        409: "the name is taken",
+        410: "the object is gone",
+        412: UNMET,
+        415: "the body has a Content-Encoding",
+        503: "the directory cannot be reached",
+        507: "the store is full",
+      },
       async handle(call) {
         const node = nodeOf(call);
+        const keeps = !call.query.has("pin") || flag(call.query, "pin");
         const { ref, replace } = await readPublication(call.request, call.context);
         await checkPreconditions(call);
         // For a create-only request, never replace. If two such requests race, the cluster directory rejects one.
-        await node.names.publish(node.messages, nameOf(call), ref, replace && !isCreateOnly(call.request));
-        call.response.writeHead(204).end();
+        const publication = { replace: replace && !isCreateOnly(call.request), keeps };
+        const name = nameOf(call);
+        const isNew = await node.names.publish(node.messages, name, ref, publication);
+        if (isNew) sendJson(call.response, 201, { ref }, { location: locationOf(call, NAMES, name) });
+        else call.response.writeHead(204).end();
       },
     },
     {

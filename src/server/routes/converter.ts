@@ -9,7 +9,7 @@ import { startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { ByteReader, ByteWriter } from "../../snapshot/format/bytes.ts";
 import { valuesOf } from "../../store/access.ts";
 import { Store } from "../../store/store.ts";
-import { threadWaits } from "../../store/wait/thread-waits.ts";
+import { watchWaitsOf } from "../../store/wait/thread-waits.ts";
 import { privateMemory } from "../../tasks/worker/private-memory.ts";
 import { type Job, OVER_LIMIT_EXIT_CODE, type Reply, WAITING } from "../converters/converter-messages.ts";
 import { httpErrorOf } from "../http/http-error.ts";
@@ -37,7 +37,6 @@ const JOBS: Record<Job["kind"], (call: JobCall, body: Uint8Array, send: Send) =>
 export function runConverter(serverPid: number): void {
   // A busy converter would not notice that its server was killed, and its put could replace a later one.
   symbols().plasmid_end_with(serverPid);
-  threadWaits.onChange = () => threadWaits.count > 0 && process.send!(WAITING);
   const limit = new MemoryLimit(OVER_LIMIT_EXIT_CODE);
   limit.watch();
   let last: Promise<void> = loadArrow();
@@ -45,7 +44,10 @@ export function runConverter(serverPid: number): void {
   process.on("message", (job: Job) => {
     last = last.then(async () => {
       collection?.cancel();
-      await run(job, limit);
+      await watchWaitsOf(
+        () => run(job, limit),
+        change => change > 0 && process.send!(WAITING),
+      );
       // An update leaves views of the old version behind, which would keep it in the store.
       collection = startTimeout(() => collectIfDue("full", "idle"), CONVERTER_COLLECT_MS);
     });
@@ -73,7 +75,7 @@ async function run({ kind, settings, name, request, bodyBytes, ...job }: Job, li
     const body = new Uint8Array(bodyBytes);
     if ((await input.fill(body)) < bodyBytes) process.exit();
     using store = Store.open(job.store, { directory, checksum, mustExist: true });
-    valuesOf(store).codec.disallowUserCode();
+    valuesOf(store).codec.decoder.disallowUserCode();
     const query = new URLSearchParams(job.query);
     const call = {
       request,

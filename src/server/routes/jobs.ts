@@ -80,7 +80,7 @@ export async function orConvert<T>(
 
 /** Leases an object. Its value is `LONG_MESSAGE` if it is slow to decode. */
 export function leaseQuickly(store: Store, ref: ObjectRef): Lease<unknown> {
-  return withLongTables(() => valuesOf(store).codec.withLongMessages(() => store.lease(ref)));
+  return withLongTables(() => valuesOf(store).codec.decoder.withLongMessages(() => store.lease(ref)));
 }
 
 /** Returns the total size of the named value's out-of-band buffers, and whether the value is slow to decode. */

@@ -1,4 +1,5 @@
 import { isCount, isIntegerIn } from "../../base/arguments.ts";
+import { VersionError } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { DrainPath } from "../../cluster/drain/messages.ts";
 import { RECOVER_PATH, REFERENCED_PATH } from "../../cluster/lineage/messages.ts";
@@ -16,7 +17,7 @@ import { decodeMessage, MAX_MESSAGE_BYTES } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
 import type { ServerCall, ServerContext, ServerRoute } from "../context.ts";
 import { readBody } from "../http/body.ts";
-import { badRequest, stoppingError } from "../http/http-error.ts";
+import { badRequest, HttpError, stoppingError } from "../http/http-error.ts";
 import { closeWhenIdle } from "../http/idle-watch.ts";
 import { nodeOf } from "./call.ts";
 
@@ -100,16 +101,14 @@ const MESSAGES: Readonly<Record<string, { about: string; answer: Answer }>> = {
     taskMessage(TaskPath.BUNDLE, "Returns a bundle of a task module."),
     taskMessage(TaskPath.PROBE, "Checks whether the calling node can be reached at its address."),
     taskMessage(TaskPath.BYTES, "Returns the sizes of objects."),
-    taskMessage(TaskPath.IDLE, "Tells a node of release 0.2 that no worker is free for it."),
-    taskMessage(TaskPath.RUN, "Declines the task calls of a node of release 0.2."),
-    taskMessage(TaskPath.ENDED, "Ignores the disconnected clients of a node of release 0.2."),
     taskMessage(TaskPath.DONE, "Reports the results of actor calls that another node has run."),
     taskMessage(TaskPath.STATES, "Returns the states of another node's actor calls."),
     taskMessage(TaskPath.CANCEL, "Cancels another node's actor calls."),
     taskMessage(TaskPath.RESUME, "Resumes or stops a generator task whose consumer is on another node."),
-    taskMessage(TaskPath.FIND_ACTOR, "Finds named actors for another node."),
+    taskMessage(TaskPath.FIND_ACTOR, "Finds a named actor for another node."),
     taskMessage(TaskPath.CALL_ACTOR, "Calls actors for another node."),
-    taskMessage(TaskPath.END_ACTOR, "Stops actors for another node."),
+    taskMessage(TaskPath.COUNT_CALLS, "Counts the unfinished subtasks of another node's client."),
+    taskMessage(TaskPath.END_ACTOR, "Stops an actor for another node."),
     taskMessage(TaskPath.DISPLACED, "Returns the actors that have left a draining node, and do not run again yet."),
     taskMessage(TaskPath.KEEP, "Returns whether another node's objects are in use here, or only cached."),
   ]),
@@ -156,8 +155,13 @@ async function tunnel(call: ServerCall): Promise<void> {
 async function hello(call: ServerCall): Promise<void> {
   const { request, response, context } = call;
   const node = nodeOf(call);
-  const body = node.link.hello(await readBody(request, MAX_HELLO_BYTES, context.stalls));
-  response.writeHead(200, { "content-type": MESSAGE[0], "content-length": body.length }).end(body);
+  const sent = await readBody(request, MAX_HELLO_BYTES, context.stalls);
+  try {
+    const body = node.link.hello(sent);
+    response.writeHead(200, { "content-type": MESSAGE[0], "content-length": body.length }).end(body);
+  } catch (error) {
+    throw error instanceof VersionError ? new HttpError(400, error.code, error.message) : error;
+  }
 }
 
 async function sendPayload(call: ServerCall): Promise<void> {
@@ -165,7 +169,7 @@ async function sendPayload(call: ServerCall): Promise<void> {
   const node = nodeOf(call);
   const peer = node.link.verify(request, new Uint8Array(0));
   const [slot, from] = [Number(query.get("slot")), Number(query.get("from"))];
-  const format = Number(path.format ?? 1);
+  const format = Number(path.format);
   if (
     !/^[0-9a-f]{32}$/.test(path.id!) ||
     !isIntegerIn(format, 1) ||
@@ -178,30 +182,17 @@ async function sendPayload(call: ServerCall): Promise<void> {
   await node.sender.send(peer, response, { id: path.id!, format, slot, from });
 }
 
-const PAYLOAD = {
-  method: "GET",
-  access: null,
-  query: [
-    { name: "slot", about: "the object's slot; 0 if unknown", type: "integer" },
-    { name: "from", about: "the start offset, a multiple of 1 MiB", type: "integer" },
-  ],
-  gives: MESSAGE,
-  answers: {
-    200: "all bytes",
-    206: "the bytes from the offset on",
-    401: "the request is not signed by a cluster node",
-    410: "the object is gone",
-  },
-  handle: sendPayload,
-} as const;
-
 /** Routes for other nodes. Each request is signed with the cluster's secret, so no token is needed. */
 export const NODE_ROUTES: readonly ServerRoute[] = [
   {
     ...POST,
     path: HELLO_PATH,
     about: "Authenticates a peer.",
-    answers: { 200: "a login", 401: "the node does not have the cluster's secret" },
+    answers: {
+      200: "a login",
+      400: "the node's release has another sharing number",
+      401: "the node does not have the cluster's secret",
+    },
     handle: hello,
   },
   ...MESSAGE_ROUTES,
@@ -211,20 +202,28 @@ export const NODE_ROUTES: readonly ServerRoute[] = [
     about: "Opens a tunnel that carries another node's signed messages and their replies, until either side closes it.",
     answers: {
       101: "signed frames follow, after `Upgrade: plasmid-rpc`",
-      200: "signed frames in the body, without Upgrade",
+      400: "the request is no upgrade",
       401: "the request is not signed by a cluster node",
     },
     handle: tunnel,
   },
   {
-    ...PAYLOAD,
-    path: "/v1/cluster/objects/{id}",
-    about: "Sends the bytes of an object to another node, in message format 1, with a checksum after each MiB.",
-  },
-  {
-    ...PAYLOAD,
+    method: "GET",
     path: "/v1/cluster/objects/{id}/{format}",
-    about: "Sends the bytes of an object to another node, in this message format.",
-    answers: { ...PAYLOAD.answers, 404: "this node's copy has an earlier format" },
+    about: "Sends the bytes of an object to another node, with a checksum after each MiB.",
+    access: null,
+    query: [
+      { name: "slot", about: "the object's slot; 0 if unknown", type: "integer" },
+      { name: "from", about: "the start offset, a multiple of 1 MiB", type: "integer" },
+    ],
+    gives: MESSAGE,
+    answers: {
+      200: "all bytes",
+      206: "the bytes from the offset on",
+      401: "the request is not signed by a cluster node",
+      404: "this node's copy has another message format",
+      410: "the object is gone",
+    },
+    handle: sendPayload,
   },
 ];

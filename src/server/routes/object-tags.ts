@@ -23,11 +23,6 @@ export function formTag(ref: ObjectRef, form: Offer["name"]): string {
 /** Formats whose bytes depend only on the value. If a release changes a format's output, remove it from this set. */
 const FIXED_FORMS: ReadonlySet<Offer["name"]> = new Set(["raw", "text", "json", "npy"]);
 
-/** Whether JSON may contain a double such as 1e+16, which release 0.3 wrote without an exponent. */
-function hasLargeDouble({ form, bytes }: Body): boolean {
-  return form === "json" && Buffer.prototype.includes.call(bytes, "e+");
-}
-
 /**
  * Returns the ETag of a response body. If the format's bytes can differ between releases or nodes, the tag ends with a
  * hash of the body. The hash skips views of the object's `buffers`, which are immutable and can be gigabytes. The tag of
@@ -41,7 +36,7 @@ export function etagOf(
 ): string {
   const entry = keys.length === 0 ? "" : `-key${keys.map(key => Bun.hash(key).toString(16)).join(".")}`;
   const prefix = `${idText(ref)}${entry}-${body.form ?? "nearest"}`;
-  if (body.form !== undefined && FIXED_FORMS.has(body.form) && !hasLargeDouble(body)) return `"${prefix}"`;
+  if (body.form !== undefined && FIXED_FORMS.has(body.form)) return `"${prefix}"`;
   const stored = new Set(buffers);
   let hash = 0n;
   for (const piece of body.bytes instanceof Uint8Array ? [body.bytes] : body.bytes)
@@ -49,12 +44,11 @@ export function etagOf(
   return `"${prefix}-${hash.toString(16)}"`;
 }
 
-/** Returns the ETag checks for a request that modifies an object. The object's ETag in any format matches. */
+/** Returns the ETag checks for a request that modifies an object. The object's ETag in any format matches, and so does its id. */
 export function objectValidators(ref: ObjectRef): Validators {
   const id = idText(ref);
   const isOwn = (tag: string) => tag === `"${id}"` || tag.startsWith(`"${id}-`);
-  // Also accept the bare id, which earlier releases used as the ETag. A compressing proxy may have added `W/`.
-  return { satisfies: tag => isOwn(tag) || tag === `W/"${id}"`, isCurrent: isOwn };
+  return { satisfies: isOwn, isCurrent: isOwn };
 }
 
 /** Evaluates the preconditions of a request that rebinds a name, against its current object. @throws HttpError */

@@ -8,11 +8,11 @@ import { badRequest, HttpError } from "../http/http-error.ts";
 import { checkContent } from "../http/message.ts";
 import { mayNameEntry } from "../http/misspelt.ts";
 import { evaluatePreconditions, isConditional, isCreateOnly } from "../http/preconditions.ts";
-import { entryKeys, flag, seconds } from "../http/query.ts";
+import { seconds } from "../http/query.ts";
 import { BODY_TYPES, CSV, FORM_TYPES, OFFERS, TSV, typeOf } from "../http/response-formats.ts";
 import { sendJson } from "../http/send.ts";
 import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
-import { KEY_ALIAS, PAGING, requestSignal, sendListing, storeOf } from "./call.ts";
+import { locationOf, PAGING, requestSignal, sendListing, storeOf } from "./call.ts";
 import { removeEntries } from "./change-entries.ts";
 import { jobCallOf, orConvert, storedValueOf } from "./jobs.ts";
 import { checkPreconditions, formTag, lookUp, objectValidators } from "./object-tags.ts";
@@ -53,7 +53,7 @@ function waitForObject(call: ServerCall, store: Store, text: string): Promise<un
   const timeoutMs = seconds(call.query, "wait") * 1000;
   const target = parseTarget(refsOf(store), text);
   if (timeoutMs === 0 || store.contains(target)) return undefined;
-  return store.wait([target], { timeoutMs, signal: requestSignal(call) });
+  return store.wait([target], { timeout: timeoutMs, signal: requestSignal(call) });
 }
 
 /** Whether `text` is a ref to an object that this cluster node does not hold. */
@@ -65,7 +65,7 @@ async function fetchAndSend(call: ServerCall, store: Store, text: string): Promi
   const timeoutMs = call.query.has("wait") ? seconds(call.query, "wait") * 1000 : REMOTE_OBJECT_TIMEOUT_MS;
   const ref = store.parse(text);
   try {
-    await store.wait([ref], { timeoutMs, signal: requestSignal(call) });
+    await store.wait([ref], { timeout: timeoutMs, signal: requestSignal(call) });
     await sendObject(call, store, localText(ref));
   } finally {
     refsOf(store).release([ref]);
@@ -82,8 +82,9 @@ function read(call: ServerCall): Promise<void> | undefined {
 }
 
 async function write(call: ServerCall): Promise<void> {
-  const { request, response } = call;
-  checkContent(request, hasRecords(call) ? "gzip" : undefined);
+  const { request, response, query } = call;
+  const entry = query.get("entry");
+  checkContent(request, hasRecords(call) && entry === null ? "gzip" : undefined);
   const store = storeOf(call);
   const name = targetOf(call);
   const job = jobCallOf(call, store, name);
@@ -92,18 +93,18 @@ async function write(call: ServerCall): Promise<void> {
   const hasCondition = isConditional(request) && !onlyNew;
   // Check the preconditions before reading the body, so that the client doesn't upload it in vain.
   if (hasCondition) checkPreconditions(request, store, name);
-  const { ref: text, warning } = await putBody(call, job, options).catch(error => {
+  const stored = await putBody(call, job, options).catch(error => {
     // Check the code, because an error from a converter has no class of its own.
     if (error.code !== "ERR_PLASMID_NAME_TAKEN") throw error;
     if (onlyNew) throw new HttpError(412, error.code, error.message);
     if (hasCondition) checkPreconditions(request, store, name);
     throw error;
   });
-  const ref = refsOf(store).borrow(ObjectRef.parse(text));
-  const segment = /^\.\.?$/.test(name) ? `?name=${name}` : `/${encodeURIComponent(name)}`;
-  const location = `${call.context.settings.basePath}/v1/stores/${encodeURIComponent(store.name)}/objects${segment}`;
+  const ref = refsOf(store).borrow(ObjectRef.parse(stored.ref));
+  const objects = `/v1/stores/${encodeURIComponent(store.name)}/objects`;
+  const location = locationOf(call, objects, name, entry === null ? {} : { entry });
   const form = OFFERS.find(({ type }) => type === typeOf(request))?.name ?? "json";
-  sendJson(response, 201, { ref: ref.toString(), name, warning }, { location, etag: formTag(ref, form) });
+  sendJson(response, stored.isNew ? 201 : 200, { ref: ref.toString(), name }, { location, etag: formTag(ref, form) });
 }
 
 async function removeSome(call: ServerCall, store: Store): Promise<void> {
@@ -114,7 +115,7 @@ async function removeSome(call: ServerCall, store: Store): Promise<void> {
 
 function remove(call: ServerCall): Promise<void> | undefined {
   const store = storeOf(call);
-  if (entryKeys(call.query).length > 0) return removeSome(call, store);
+  if (call.query.has("entry")) return removeSome(call, store);
   const [field] = [...call.query].find(mayNameEntry) ?? [];
   if (field !== undefined && storedValueOf(jobCallOf(call, store, targetOf(call))).isCollection)
     throw badRequest(
@@ -166,7 +167,7 @@ const GET = {
     206: "the requested range",
     304: "If-None-Match matches the ETag",
     404: "the object does not exist, or it has no such `entry` (ERR_PLASMID_NO_KEY)",
-    406: "the value is not available in an accepted format",
+    406: "the value is not available in an accepted format, or Accept-Encoding excludes identity",
     412: "If-Match is not met",
     416: "the range is not satisfiable",
   },
@@ -186,30 +187,35 @@ const PUT = {
   about:
     "Stores the body as an object. With Content-Length, an octet stream, a .npy file or an Arrow stream or file goes straight into the store. JSON Lines become an array. With `key-field` or `as`, the records of JSON Lines, JSON, CSV or Arrow become a collection, or with `merge` are set in the existing one. With `entry`, one entry of a map or set is set.",
   access: "write",
-  headers: CONDITIONS,
+  headers: [
+    ...CONDITIONS,
+    { name: "Content-Encoding", about: "gzip, for JSON Lines and with `key-field` or `as`; otherwise only identity" },
+  ],
   accepts: [...BODY_TYPES, CSV, TSV],
   answers: {
-    201: "created; Location holds the object's path",
+    200: "the name or `entry` existed, and has the new value",
+    201: "created; Location holds the path of the object or `entry`",
     409: "the name is taken",
     411: "a request in HTTP/1.0 has no Content-Length",
     412: UNMET,
     413: "the body is too large",
-    415: "unsupported media type, charset or Content-Encoding",
+    415: "unsupported media type, charset or Content-Encoding; for the last, Accept-Encoding lists what is supported",
     501: "unsupported Transfer-Encoding",
     503: "too many large uploads are in progress",
     507: "the store is full",
   },
-  isAdditive: (call: ServerCall) =>
-    !flag(call.query, "replace") && refsOf(storeOf(call)).lookUp(targetOf(call)) === undefined,
   handle: write,
 } as const;
 
 const FLAGS = [
   { name: "replace", about: "rebind the name if it is taken; If-Match implies it", type: "boolean" },
-  { name: "pin", about: "true: keep the object until it is unpinned or freed; name: as long as it has the name" },
+  {
+    name: "pin",
+    about:
+      "name (default): keep the object as long as it has the name; true: until it is unpinned or freed; false: until a full store evicts it",
+  },
   { name: "entry", about: "set only this entry of the name's map or set, spelled as for a GET" },
   { name: "key-field", about: "build a SharedMap of the body's records, keyed by this field" },
-  { name: "key", about: "`key-field` for records, otherwise `entry`; 400 if it could be either" },
   { name: "merge", about: "with key-field or as: keep the other entries of the name's map or set", type: "boolean" },
   { name: "as", about: "map: build a SharedMap of [key, value] pairs; set: a SharedSet; list: a SharedList" },
   { name: "path", about: "with key-field or as: the records are in this array, such as data or result.items" },
@@ -224,12 +230,13 @@ const FLAGS = [
   { name: "encoding", about: "the encoding of the CSV, such as windows-1252; overrides the charset" },
   {
     name: "quotes",
-    about: "quotes enclose CSV cells, which is the default: don't warn about them in TSV",
+    about: "quotes enclose CSV cells, even where they could be text, as in TSV",
     type: "boolean",
   },
   { name: "no-quotes", about: "quotes in the CSV are ordinary text", type: "boolean" },
   { name: "null", about: "store CSV cells with this text as null, such as NA; may be repeated" },
   { name: "ragged", about: "accept CSV rows with fewer or more cells than the header", type: "boolean" },
+  { name: "allow-duplicates", about: "of different records with the same key, keep the last", type: "boolean" },
   { name: "sorted", about: "order the map or set by key", type: "boolean" },
   { name: "allow-empty", about: "replace an object even if the body has no JSON value", type: "boolean" },
 ] as const;
@@ -246,7 +253,7 @@ const ACTIONS: Readonly<Record<string, Action>> = {
     act: (store, name) => store.touch(parseTarget(refsOf(store), name)),
   },
   evict: {
-    about: "Evicts an object from memory: spills it to disk, or removes it if it is unreferenced.",
+    about: "Evicts an object from memory: spills it to disk, or removes it if it has no pin or holder.",
     errors: { 400: "the object cannot be evicted" },
     act: (store, name, { housekeeping }) => housekeeping.evict(store.name, name),
   },
@@ -265,7 +272,7 @@ function routesFor(path: string): ServerRoute[] {
       query: [
         ...named,
         { name: "entry", about: "remove only this entry, spelled as for a GET; repeat it for several entries" },
-        KEY_ALIAS,
+        { name: "pin", about: "with entry: as for a PUT" },
       ],
       headers: CONDITIONS,
       about: "Frees an object, or with `entry` removes entries of a map or set.",
@@ -304,7 +311,14 @@ export const OBJECT_ROUTES: readonly ServerRoute[] = [
     path: OBJECTS_PATH,
     about: "Lists objects, a page at a time. With `name`, it returns that object.",
     access: "read",
-    query: [{ name: "prefix", about: "only names with this prefix" }, ...PAGING, NAME, ENTRY, KEY_ALIAS, WAIT],
+    query: [
+      { name: "prefix", about: "only names with this prefix" },
+      { name: "internal", about: "false omits Plasmid's own bookkeeping objects", type: "boolean" },
+      ...PAGING,
+      NAME,
+      ENTRY,
+      WAIT,
+    ],
     headers: GET.headers,
     gives: FORM_TYPES,
     answers: { ...GET.answers, 200: "the objects, and the cursor of the next page" },
@@ -312,6 +326,6 @@ export const OBJECT_ROUTES: readonly ServerRoute[] = [
   },
   // Must precede the `{name}` routes, so that "pin" in .../objects/pin?name=NAME is not taken for an object name.
   ...routesFor(OBJECTS_PATH),
-  { ...GET, path: `${OBJECTS_PATH}/{name}`, query: [ENTRY, KEY_ALIAS, WAIT] },
+  { ...GET, path: `${OBJECTS_PATH}/{name}`, query: [ENTRY, WAIT] },
   ...routesFor(`${OBJECTS_PATH}/{name}`),
 ];

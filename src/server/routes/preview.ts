@@ -1,11 +1,13 @@
 import { runStepsAsync } from "../../base/async/steps.ts";
 import { processId } from "../../base/system/process-id.ts";
+import { cacheNameOf } from "../../cache/entries.ts";
+import { parseEntryName } from "../../cache/names.ts";
 import { channelReport } from "../../channel/tools.ts";
 import { partRefsOf, withParts } from "../../copy/stored-parts.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { isRefText, ObjectRef } from "../../object/ref.ts";
 import { inspectorOf, structuresOf } from "../../store/access.ts";
-import { type ObjectInfo, objectJsonOf } from "../../store/admin/object-info.ts";
+import type { ObjectInfo } from "../../store/admin/object-info.ts";
 import { siteSteps } from "../../store/admin/site-file.ts";
 import type { Store } from "../../store/store.ts";
 import { StructureKind, type StructureName } from "../../store/structure-name.ts";
@@ -13,10 +15,10 @@ import { counterValueOf } from "../../sync/counter.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
 import { badRequest, notFound } from "../http/http-error.ts";
 import { evaluatePreconditions } from "../http/preconditions.ts";
-import { entryKeys, flag } from "../http/query.ts";
+import { flag } from "../http/query.ts";
 import { MAX_RESTORED_BYTES, previewOf } from "../preview/preview.ts";
 import type { Preview } from "../preview/types.ts";
-import { KEY_ALIAS, openOwn, sendReport, storeOf } from "./call.ts";
+import { openOwn, sendReport, storeOf } from "./call.ts";
 import { objectValidators } from "./object-tags.ts";
 
 const MAX_RELATED = 1000;
@@ -38,7 +40,6 @@ export const PREVIEW_ROUTE: ServerRoute = {
   query: [
     { name: "name", about: "the name of the object, or its ref" },
     { name: "entry", about: "preview only this entry, as in a GET of the object; repeat it for nested entries" },
-    KEY_ALIAS,
     {
       name: "restore",
       about: "also read a value of over 1 MiB from disk, which uses store memory",
@@ -47,7 +48,7 @@ export const PREVIEW_ROUTE: ServerRoute = {
   ],
   answers: {
     200: "JSON. `object.site` is the source line that created the object. It is present while the creating process has the store open with `callSites`.",
-    404: "the object does not exist, or it has no entry for `key` (ERR_PLASMID_NO_KEY)",
+    404: "the object does not exist, or it has no such `entry` (ERR_PLASMID_NO_KEY)",
     412: "If-Match is not met",
   },
   handle: call => sendReport(call, () => describe(call)),
@@ -60,9 +61,8 @@ async function describe(call: ServerCall): Promise<object> {
   if (name === null || name === "") throw badRequest("name the object: ?name=NAME");
   const ref = isRefText(name) ? ObjectRef.parse(name) : find(call, name);
   const holders = store.holders(ref);
-  const found = inspectorOf(store).objectInfo(ref);
-  if (found === undefined) throw notFound("the object is gone");
-  const object = objectJsonOf(found);
+  const object = inspectorOf(store).objectInfo(ref);
+  if (object === undefined) throw notFound("the object is gone");
   // The description can change even though the object cannot, so never respond with 304.
   evaluatePreconditions(request, objectValidators(ref));
   const creator = processId(object.creator, object.creatorNamespace);
@@ -75,7 +75,7 @@ async function describe(call: ServerCall): Promise<object> {
   }
   const staysOnDisk = (info: ObjectInfo | undefined) =>
     info?.state === "spilled" && info.bytes > MAX_RESTORED_BYTES && !flag(query, "restore");
-  if (staysOnDisk(found)) return { object, holders, contains: [], containedIn, value: { kind: "on-disk" } };
+  if (staysOnDisk(object)) return { object, holders, contains: [], containedIn, value: { kind: "on-disk" } };
   using messages = openOwn(call);
   const lease = messages.lease(ref);
   try {
@@ -83,17 +83,21 @@ async function describe(call: ServerCall): Promise<object> {
     const contains = relatedOf(store, message.references);
     const infos = Array.from(partRefsOf(message).values(), part => inspectorOf(store).objectInfo(part));
     const partBytes = infos.reduce((sum, info) => sum + (info?.bytes ?? 0), 0);
+    const isInCache = cacheNameOf(store.name) !== undefined;
     const value = infos.some(staysOnDisk)
       ? { kind: "on-disk" }
-      : await withParts(messages, message, parts => previewOf(message, parts, { keys: entryKeys(query) }));
-    return { object: { ...object, ...(partBytes > 0 && { partBytes }) }, holders, contains, containedIn, value };
+      : await withParts(messages, message, parts =>
+          previewOf(message, parts, { keys: query.getAll("entry"), isInCache }),
+        );
+    const entry = isInCache ? parseEntryName(object.name ?? "") : undefined;
+    return { object: { ...object, partBytes: partBytes || undefined, entry }, holders, contains, containedIn, value };
   } finally {
     lease.finish();
   }
 }
 
 function previewStructure(store: Store, { kind, name }: StructureName): Preview {
-  // Preview a failure table as the channel of the same name, unless a 0.3 process has destroyed that channel.
+  // Preview a failure table as the channel of the same name, unless the table has outlived that channel.
   if ((kind === "channel" || kind === "failures") && structuresOf(store).has(StructureKind.channel, name))
     return { kind: "channel", ...channelReport(store, name) };
   const value = kind === "counter" ? counterValueOf(store, name) : undefined;

@@ -4,15 +4,14 @@ import { Encoder } from "../../codec/index.ts";
 import { StoredStream } from "../../formats/arrow.ts";
 import { isGzip } from "../../formats/chunks.ts";
 import { isArrow } from "../../formats/file-formats.ts";
-import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { BUFFER_THRESHOLD } from "../../object/object-encoder.ts";
 import { placeholderBuffer } from "../../runtime/core/ffi.ts";
 import { timeoutSignal } from "../../runtime/time/clock.ts";
 import { valuesOf } from "../../store/access.ts";
 import type { PutOptions } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
 import type { Draft } from "../../store/write/draft.ts";
-import { CONDITION, type ConditionalPutOptions } from "../../store/write/put-condition.ts";
+import { CONDITION } from "../../store/write/put-condition.ts";
 import { NPY_PREFIX_BYTES, type NpyLayout, npyHeaderEnd, npyLayout, tensorOf } from "../../tensor/npy.ts";
 import type { Tensor } from "../../tensor/tensor.ts";
 import type { ServerCall } from "../context.ts";
@@ -23,7 +22,7 @@ import { BODY_MEMORY_TIMEOUT_MS } from "../timeouts.ts";
 import { disconnectSignal, requestSignal } from "./call.ts";
 import { SMALL_COLLECTION_BYTES } from "./change-entries.ts";
 import { convert, type JobCall, orConvert, storedValueOf } from "./jobs.ts";
-import { checkRecordsQuery, hasRecords, openTable, putWhole, released, type Stored } from "./put-records.ts";
+import { bindName, checkRecordsQuery, hasRecords, openTable, putWhole, type Stored } from "./put-records.ts";
 
 /** The server decodes a body up to this size itself. Whatever its shape, that takes at most some tens of milliseconds. */
 const SMALL_BYTES = 65_536;
@@ -31,12 +30,12 @@ const SMALL_BYTES = 65_536;
 const SMALL_BYTES_BY_FORMAT: Record<string, number> = { encoded: 8192, raw: 2 ** 22, text: 2 ** 22 };
 
 /** Stores a request body. Binary bodies of known length stream directly into the object. @throws (rejects) HttpError */
-export async function putBody(call: ServerCall, job: JobCall, options: ConditionalPutOptions): Promise<Stored> {
-  const { store, query } = job;
+export async function putBody(call: ServerCall, job: JobCall, options: PutOptions): Promise<Stored> {
+  const { query } = job;
   const type = typeOf(call.request);
   const length = lengthOf(call.request) ?? 0;
   if (hasRecords(job)) {
-    const readsOld = ["entry", "key", "merge"].some(name => query.has(name));
+    const readsOld = query.has("entry") || query.has("merge");
     const old = readsOld ? storedValueOf(job) : { bytes: 0, isLong: false };
     if (!old.isLong) checkRecordsQuery(job);
     const isOldSlow = old.isLong || (query.has("merge") && old.bytes > SMALL_COLLECTION_BYTES);
@@ -47,25 +46,25 @@ export async function putBody(call: ServerCall, job: JobCall, options: Condition
       body => isOldSlow || formatOfType(type) === "csv" || isGzip(body) || isArrow(body),
     );
   }
-  if (type === OCTETS && length > 0) return released(job, await putOctets(call, store, length, options));
-  if (type === NPY && length > 0) return released(job, await putNpy(call, store, length, options));
+  if (type === OCTETS && length > 0) return await putOctets(call, job, length, options);
+  if (type === NPY && length > 0) return await putNpy(call, job, length, options);
   if (type !== ARROW && type !== ARROW_FILE) return await putBuffered(call, job);
   // Small tables are encoded inline, without a separate buffer to stream the body into.
   if (length >= BUFFER_THRESHOLD) return await putArrow(call, job, length, options);
   return await putBuffered(call, job, body => openTable(job, body).convertedBytes !== undefined);
 }
 
-async function putOctets(
-  call: ServerCall,
-  store: Store,
-  length: number,
-  options: ConditionalPutOptions,
-): Promise<ObjectRef> {
+async function putOctets(call: ServerCall, job: JobCall, length: number, options: PutOptions): Promise<Stored> {
   checkArrayBytes(length);
-  using draft = await valuesOf(store).drafts.allocateBytes(length, options, () => ({ signal: requestSignal(call) }));
-  draft.condition = options[CONDITION];
+  using draft = await valuesOf(job.store).drafts.allocateBytes(length, options, () => ({
+    signal: requestSignal(call),
+  }));
   await copyBody(call, draft.ownView);
-  return draft.seal();
+  return await seal(job, draft, options);
+}
+
+function seal(job: JobCall, draft: Draft<Uint8Array<ArrayBuffer>>, options: PutOptions): Promise<Stored> {
+  return bindName(job, options, options => Object.assign(draft, { condition: options[CONDITION] }).seal());
 }
 
 /**
@@ -112,16 +111,14 @@ function allocateAround(
   call: ServerCall,
   store: Store,
   bytes: number,
-  options: ConditionalPutOptions,
+  options: PutOptions,
   around: (buffer: ArrayBuffer) => unknown,
 ): Promise<Draft<Uint8Array<ArrayBuffer>>> {
   const placeholder = placeholderBuffer(bytes);
   try {
     const inband = new Encoder({ bufferThreshold: 1 }).encode(around(placeholder));
     const message = { inband, buffers: [bytes], references: [] };
-    return valuesOf(store)
-      .drafts.allocateMessageAsync(message, options, () => ({ signal: requestSignal(call) }))
-      .then(draft => Object.assign(draft, { condition: options[CONDITION] }));
+    return valuesOf(store).drafts.allocateMessageAsync(message, options, () => ({ signal: requestSignal(call) }));
   } finally {
     placeholder.transfer(0);
   }
@@ -143,7 +140,7 @@ async function putArrow(call: ServerCall, job: JobCall, length: number, options:
     length > SMALL_BYTES
       ? (await convert(call, job, "checkArrow", draft.ownView)).result
       : checkArrow(job, draft.ownView);
-  if (isInPlace) return released(job, draft.seal());
+  if (isInPlace) return await seal(job, draft, options);
   // Readers use the columns in place, so a compressed or big-endian body must be converted. Dispose of the draft first,
   // to release its name and space.
   const release = await reserveBodyMemory(call, length);
@@ -167,8 +164,9 @@ export function checkArrow(job: JobCall, body: Uint8Array): boolean {
 const HEADER_BYTES = NPY_PREFIX_BYTES + 2 ** 16;
 
 /** Stores a `.npy` body of nonzero `length` as a Tensor. Large arrays stream directly into it. @throws HttpError */
-async function putNpy(call: ServerCall, store: Store, length: number, options: PutOptions): Promise<ObjectRef> {
+async function putNpy(call: ServerCall, job: JobCall, length: number, options: PutOptions): Promise<Stored> {
   const { request, context } = call;
+  const { store } = job;
   const header = new Header(length, Math.max(HEADER_BYTES, context.settings.maxBody));
   checkArrayBytes(length - header.limit);
   let draft: Draft<Uint8Array<ArrayBuffer>> | undefined;
@@ -198,7 +196,8 @@ async function putNpy(call: ServerCall, store: Store, length: number, options: P
       const found = header.add(chunk);
       return found && begin(found.layout, found.rest);
     });
-    return draft?.seal() ?? (await store.putAsync(small, options));
+    if (draft !== undefined) return await seal(job, draft, options);
+    return await bindName(job, options, options => store.putAsync(small, options));
   } finally {
     draft?.[Symbol.dispose]();
   }

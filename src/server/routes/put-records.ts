@@ -4,7 +4,7 @@ import { formatBytes } from "../../base/units/size-text.ts";
 import type { SharedMap, SharedSet } from "../../collections/index.ts";
 import { type ArrowInput, openArrow } from "../../formats/arrow.ts";
 import { merged } from "../../formats/change-collection.ts";
-import { chunksIn, GzipError, type Input, limited, openInput, readAll } from "../../formats/chunks.ts";
+import { chunksIn, GzipError, type Input, isGzip, limited, openInput, readAll } from "../../formats/chunks.ts";
 import { RecordError } from "../../formats/json-records.ts";
 import { parseJsonLines } from "../../formats/parse-json.ts";
 import {
@@ -15,19 +15,16 @@ import {
   readCollection,
   requestProblem,
 } from "../../formats/read-collection.ts";
+import { isConflict } from "../../native/failure.ts";
 import { localText, type ObjectRef } from "../../object/ref.ts";
 import { refsOf } from "../../store/access.ts";
-import {
-  CONDITION,
-  type ConditionalPutOptions,
-  NEVER,
-  type PutCondition,
-  stillBoundTo,
-} from "../../store/write/put-condition.ts";
+import type { PutOptions } from "../../store/options.ts";
+import { CONDITION, type ConditionalPutOptions, NEVER, stillBoundTo } from "../../store/write/put-condition.ts";
 import { badBody, badRequest, type HttpError } from "../http/http-error.ts";
 import { encodingOfType, parametersOf } from "../http/media-types.ts";
+import { declaresGzip } from "../http/message.ts";
 import { isConditional, isCreateOnly, unmetPrecondition } from "../http/preconditions.ts";
-import { flag } from "../http/query.ts";
+import { flag, pinOf } from "../http/query.ts";
 import {
   ARROW_FILE,
   asBodyOf,
@@ -42,45 +39,81 @@ import {
 } from "../http/response-formats.ts";
 import { type Change, entryChange, updateName } from "./change-entries.ts";
 import { type JobCall, storedValueOf } from "./jobs.ts";
-import { keyOf, setsEntry } from "./key-meaning.ts";
 import { objectValidators } from "./object-tags.ts";
 
 /** A table's rows may take this many times `max-body`, since a table stores repeated values once. */
 const MAX_TABLE_EXPANSION = 4;
 
+/** Returns the value of `?entry` or `?key-field`. @throws HttpError if there are several */
+function keyOf({ query }: JobCall): string | undefined {
+  const [key, second] = ["entry", "key-field"].flatMap(name => query.getAll(name));
+  if (second === undefined) return key;
+  throw badRequest("a PUT takes one ?entry or ?key-field: for a nested field, use ?key-field=a.b");
+}
+
+/** Whether a PUT sets one entry. @throws HttpError if it also declares records */
+function setsEntry(call: JobCall): boolean {
+  const { request, query } = call;
+  if (keyOf(call) === undefined || !query.has("entry")) return false;
+  const format = formatOfType(typeOf(request));
+  const hasOption = query.has("as") || query.has("path") || flag(query, "sorted") || flag(query, "merge");
+  const isRecords = hasOption || format === "jsonLines" || format === "arrow" || format === "csv";
+  if (!isRecords) return true;
+  throw badRequest(
+    "?entry sets one entry, so it does not go with ?as, ?path, ?sorted, ?merge, JSON Lines, CSV or Arrow: for records, use ?key-field=FIELD",
+  );
+}
+
 /** Whether a PUT has JSON Lines, or is about a collection. */
 export function hasRecords({ request, query }: Pick<JobCall, "request" | "query">): boolean {
-  const hasParameter = ["entry", "key-field", "key", "as"].some(name => query.has(name));
+  const hasParameter = ["entry", "key-field", "as"].some(name => query.has(name));
   return hasParameter || flag(query, "merge") || typeOf(request) === JSON_LINES;
 }
 
-type Options = ConditionalPutOptions & { readonly name: string };
-
+/** The result of a PUT, in a form that a converter process can send. */
 export interface Stored {
-  /** The ref as a string, so that a converter process can send it. It does not keep the object alive. */
+  /** It does not keep the object alive. */
   readonly ref: string;
-  readonly warning?: string | undefined;
+  /** Whether the PUT created its name or entry, instead of replacing it. */
+  readonly isNew: boolean;
 }
 
 /** @throws HttpError */
-export function putOptionsOf({ request, query, store, name }: JobCall): Options {
-  const onlyNew = isCreateOnly(request);
-  const pin = query.get("pin") === "name" ? "name" : flag(query, "pin", "true, false or name");
-  const replace = (flag(query, "replace") && !onlyNew) || request.headers["if-match"] !== undefined;
-  const condition = (): PutCondition => {
-    const owner = refsOf(store).lookUp(name);
-    return unmetPrecondition(request, owner && objectValidators(owner)) === undefined ? stillBoundTo(owner) : NEVER;
-  };
+export function putOptionsOf({ request, query, name }: JobCall): PutOptions {
+  const replace = (flag(query, "replace") && !isCreateOnly(request)) || request.headers["if-match"] !== undefined;
   // JSON has no shared objects, and the table that looks for them can be as large as the value.
   const identity = typeOf(request) !== JSON_TYPE && typeOf(request) !== JSON_LINES;
-  // Only a replacing put needs the condition. Without `replace`, the store already rejects a name that is taken.
-  return { name, replace, pin, identity, [CONDITION]: isConditional(request) && replace ? condition : undefined };
+  return { name, replace, pin: pinOf(query), identity };
 }
 
-/** Drops this process's hold on a new object, so that it is evictable unless it is pinned. */
-export function released({ store }: JobCall, ref: ObjectRef, warning?: string): Stored {
+/** Calls `put`, which must bind the name under the condition in its options: that of the request, if it has one. */
+export async function bindName(
+  call: JobCall,
+  options: PutOptions,
+  put: (options: ConditionalPutOptions) => ObjectRef | Promise<ObjectRef>,
+): Promise<Stored> {
+  const { request, store, name } = call;
+  // Without `replace`, the store already rejects a name that is taken.
+  if (!options.replace) return released(call, await put(options), true);
+  let owner: ObjectRef | undefined;
+  const condition = () => {
+    owner = refsOf(store).lookUp(name);
+    if (!isConditional(request)) return owner === undefined ? stillBoundTo(undefined) : undefined;
+    return unmetPrecondition(request, owner && objectValidators(owner)) === undefined ? stillBoundTo(owner) : NEVER;
+  };
+  try {
+    return released(call, await put({ ...options, [CONDITION]: condition }), owner === undefined);
+  } catch (error) {
+    if (isConditional(request) || !isConflict(error)) throw error;
+    // Another process has just created the name, so this put replaces its object.
+    return released(call, await put(options), false);
+  }
+}
+
+/** Drops this process's hold on a new object, so that only its name and pins decide how long it stays. */
+function released({ store }: JobCall, ref: ObjectRef, isNew: boolean): Stored {
   refsOf(store).release([ref]);
-  return { ref: localText(ref), warning };
+  return { ref: localText(ref), isNew };
 }
 
 /** Checks the query of a request that `hasRecords`, before the client uploads the body. @throws HttpError */
@@ -97,28 +130,34 @@ export function checkRecordsQuery(call: JobCall): void {
 export async function putWhole(call: JobCall, body: Uint8Array): Promise<Stored> {
   const { store, name } = call;
   const options = putOptionsOf(call);
-  if (!hasRecords(call)) return released(call, await store.putAsync(decoded(call, body), options));
-  const update = (change: Change) => {
+  const put = (value: unknown, replace = options.replace) =>
+    bindName(call, { ...options, replace }, options => store.putAsync(value, options));
+  if (!hasRecords(call)) return await put(decoded(call, body));
+  let exists = false;
+  const update = async (change: Change) => {
     // An update may rewrite the whole collection.
     call.countInput?.(storedValueOf(call).bytes);
-    return updateName(call, change, options.pin);
+    return released(call, await updateName(call, change), !exists);
   };
-  if (setsEntry(call)) return released(call, await update(await entryChange(call, body)));
+  if (setsEntry(call)) return await update(entryChange(call, body, hasKey => (exists = hasKey)));
   const request = collectionRequestOf(call);
-  const { value, isBlank, isOneValue, warning, mergeWarning } = await readRecords(call, body, request);
+  const { value, isBlank, isOneValue, checkMerge } = await readRecords(call, body, request);
   if (flag(call.query, "merge")) {
-    let lastWarning: string | undefined;
-    const ref = await update(old => {
-      lastWarning = mergeWarning?.(old);
+    return await update(old => {
+      exists = old !== undefined;
+      try {
+        checkMerge?.(old);
+      } catch (error) {
+        throw error instanceof RecordError ? badBody(error.message) : error;
+      }
       return merged(old, value as SharedMap | SharedSet, { store: store.name, name });
     });
-    return released(call, ref, lastWarning);
   }
   // The client meant to change one entry, and must not replace all of them.
-  if (isOneValue && request?.format === "json" && request.key !== undefined) throw notOneEntry(warning);
+  if (isOneValue && request?.format === "json" && request.key !== undefined) throw notOneEntry();
   const isRefused = isBlank && options.replace && !flag(call.query, "allow-empty");
   try {
-    return released(call, await store.putAsync(value, isRefused ? { ...options, replace: false } : options), warning);
+    return await put(value, options.replace && !isRefused);
   } catch (error) {
     if (!(isRefused && error instanceof NameTakenError)) throw error;
     throw badBody("the body is empty, so the object was not replaced: if that is intended, add ?allow-empty");
@@ -154,6 +193,7 @@ async function readRecords(
 ): Promise<ReadValue> {
   const { maxBody } = call;
   try {
+    if (declaresGzip(call.request) && !isGzip(body)) throw new GzipError("compress it, or remove Content-Encoding");
     const opened = await openInput(chunksIn(body), call.countInput);
     const input: Input = { ...opened, chunks: limited(opened.chunks, maxBody, () => tooLarge(maxBody)) };
     if (request !== undefined) return await readCollection(input, request);
@@ -181,7 +221,6 @@ function collectionRequestOf(call: JobCall): CollectionRequest | undefined {
   if (as === undefined) throw badRequest(`as is ${query.get("as")}: expected ${COLLECTION_KINDS.join(", ")}`);
   const format = formatOfType(typeOf(call.request));
   if (format !== "json" && format !== "jsonLines" && format !== "arrow" && format !== "csv") {
-    if (query.has("key")) throw notOneEntry();
     throw badRequest(`records need a Content-Type: send application/json, ${JSON_LINES}, ${CSV} or ${ARROW_FILE}`);
   }
   const maxExpanded = MAX_TABLE_EXPANSION * call.maxBody;
@@ -191,6 +230,7 @@ function collectionRequestOf(call: JobCall): CollectionRequest | undefined {
     key,
     path: pathOf(query.getAll("path")),
     sorted,
+    allowsDuplicates: flag(query, "allow-duplicates"),
     format,
     ...(format === "csv" && csvOptionsOf(call)),
     source: "the body",
@@ -229,17 +269,17 @@ function csvOptionsOf({ request, query }: JobCall): Partial<CollectionRequest> {
     columns: query.getAll("columns"),
     header: choice("header") ?? (header === "present" ? true : header === "absent" ? false : undefined),
     delimiter: query.get("delimiter") ?? undefined,
-    encoding: encoding === null ? encodingOfType(type) : encodingNamed(encoding),
+    ...(encoding === null ? { charset: encodingOfType(type) } : { encoding: encodingNamed(encoding) }),
     quotes: choice("quotes"),
     nulls: query.getAll("null"),
     ragged: flag(query, "ragged"),
   };
 }
 
-function notOneEntry(warning?: string): HttpError {
+function notOneEntry(): HttpError {
   const needed = `a JSON array, Arrow, ${CSV}, or JSON Lines sent as ${JSON_LINES}`;
   return badRequest(
-    `this PUT cannot change one entry: that needs an existing map or set, and ?entry=KEY. Records must be ${needed}${warning === undefined ? "" : `; ${warning}`}`,
+    `this PUT cannot change one entry: that needs an existing map or set, and ?entry=KEY. Records must be ${needed}`,
   );
 }
 

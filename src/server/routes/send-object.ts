@@ -1,6 +1,5 @@
 import type { Release } from "../../base/async/weighted-semaphore.ts";
 import { NotSealedError } from "../../base/errors.ts";
-import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
 import { isTable } from "../../formats/arrow.ts";
 import { isCollection } from "../../formats/collections.ts";
 import { entryAt } from "../../formats/entry.ts";
@@ -13,9 +12,7 @@ import type { Lease } from "../../store/read/lease.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServerCall } from "../context.ts";
 import type { Converted } from "../converters/converter-messages.ts";
-import { acceptedFormat } from "../http/media-types.ts";
 import { evaluatePreconditions, isConditional } from "../http/preconditions.ts";
-import { entryKeys } from "../http/query.ts";
 import { type Body, bodyOf, isSentAsJson } from "../http/response-formats.ts";
 import { isLarge, SMALL_BODY_BYTES, sendBytes } from "../http/send.ts";
 import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
@@ -64,8 +61,8 @@ function sendLeased(get: Get, leased: Leased): Promise<void> | undefined {
   };
   let body: Body | Promise<Body>;
   try {
-    const entry = entryAt(leased.lease.value, entryKeys(call.query), LONG_MESSAGE);
-    if (isSlowToRender(entry, leased.lease, call.request.headers.accept)) return sendRendered(get, leased);
+    const entry = entryAt(leased.lease.value, call.query.getAll("entry"), LONG_MESSAGE);
+    if (isSlowToRender(entry, get, leased)) return sendRendered(get, leased);
     body = bodyOf(entry, call.request.headers.accept);
   } catch (error) {
     return fail(error);
@@ -81,8 +78,9 @@ const MAX_IN_PROCESS_ITEMS = 50_000;
 const MIN_UNCOPIED_BYTES = 2 ** 26;
 
 /** Whether building the body could block the event loop. An item counts each time it occurs, as it does in JSON. */
-function isSlowToRender(value: unknown, lease: Lease<unknown>, accept: string | undefined): boolean {
+function isSlowToRender(value: unknown, { call, store }: Get, { ref, lease }: Leased): boolean {
   if (value === LONG_MESSAGE || typeof value !== "object") return value === LONG_MESSAGE;
+  const { accept } = call.request.headers;
   const bytes = bufferBytes(lease.buffers);
   const pending = [value as unknown];
   for (let left = MAX_IN_PROCESS_ITEMS; pending.length > 0; ) {
@@ -94,7 +92,9 @@ function isSlowToRender(value: unknown, lease: Lease<unknown>, accept: string | 
       // The rows of even a small table can expand enormously.
       if (isSentAsJson(item, accept)) return true;
     } else if (isCollection(item)) {
-      if (bytes >= LONG_MESSAGE_BYTES && acceptedFormat(accept) < ENVELOPE_FORMAT) return true;
+      // Its bytes are sent as they are, unless the object contains others: parts must be merged, and refs need JSON.
+      if (bytes < LONG_MESSAGE_BYTES) continue;
+      if (isSentAsJson(item, accept) || inspectorOf(store).objectInfo(ref)?.references !== 0) return true;
     } else if (!isRef(item)) {
       const isIterable = Array.isArray(item) || item instanceof Map || item instanceof Set;
       for (const child of isIterable ? item : Object.entries(item).flat()) {
@@ -118,9 +118,9 @@ export async function render(
 ): Promise<void> {
   const ref = lookUp(store, name);
   using lease = store.lease(ref);
-  const body = await bodyOf(entryAt(lease.value, entryKeys(query)), request.headers.accept);
+  const body = await bodyOf(entryAt(lease.value, query.getAll("entry")), request.headers.accept);
   const { bytes, ...rest } = body;
-  const etag = etagOf(ref, body, lease.buffers, entryKeys(query));
+  const etag = etagOf(ref, body, lease.buffers, query.getAll("entry"));
   await send({ ...rest, etag }, bytes instanceof Uint8Array ? [bytes] : bytes);
 }
 
@@ -152,7 +152,7 @@ function sendNewBody(get: Get, { ref, lease }: Leased, body: Body, knownTag?: st
   const { bodies } = call.context;
   let hasViews = false;
   try {
-    const etag = knownTag ?? etagOf(ref, body, lease.buffers, entryKeys(call.query));
+    const etag = knownTag ?? etagOf(ref, body, lease.buffers, call.query.getAll("entry"));
     const pieces = body.bytes instanceof Uint8Array ? [body.bytes] : body.bytes;
     if (bytesIn(pieces) > SMALL_BODY_BYTES) bodies.cacheTag(keyOf(call, store, ref), etag);
     if (sendNotModified(call, ref, etag)) return undefined;
@@ -198,7 +198,7 @@ async function fetchPartsAndSend(get: Get, missing: MissingPart): Promise<void> 
   let leased: Leased | MissingPart = missing;
   for (; "part" in leased; leased = leaseOf(store, name)) {
     using part = store.parse(leased.part);
-    await store.get(part, { timeoutMs: Math.max(0, deadline - now()), signal: requestSignal(call) });
+    await store.get(part, { timeout: Math.max(0, deadline - now()), signal: requestSignal(call) });
   }
   await sendLeased(get, leased);
 }
@@ -217,7 +217,7 @@ function leaseOf(store: Store, text: string): Leased | MissingPart {
 
 /** Returns the key under which a response body is shared. Responses with the same key have the same body. */
 function keyOf({ request, query }: ServerCall, store: Store, ref: ObjectRef): string {
-  return `${store.name}/${idText(ref)}/${JSON.stringify(entryKeys(query))}/${request.headers.accept ?? "*/*"}`;
+  return `${store.name}/${idText(ref)}/${JSON.stringify(query.getAll("entry"))}/${request.headers.accept ?? "*/*"}`;
 }
 
 /** Sends 304 if the client's copy is current, and returns whether it did. @throws HttpError if If-Match fails */

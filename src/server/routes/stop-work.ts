@@ -91,7 +91,7 @@ async function stopActor(call: ServerCall): Promise<void> {
   const by = operatorOf(call, host);
   const { actor, node } = await findActor(host, path.actor!);
   const number = (node === undefined && host.actorRegistry.withId(actor.id)?.number) || Number(actor.id);
-  await host.endActor({ number, ...(node !== undefined && { node }) }, `it was stopped by ${by}`);
+  await host.disposeActor({ number, ...(node !== undefined && { node }) }, undefined, `it was stopped by ${by}`);
   context.log.write("actor stopped", { store, id: actor.id, actor: actor.name ?? actor.type, by });
   sendJson(response, 200, actor);
 }

@@ -6,6 +6,7 @@ import { cacheNameOf } from "../../cache/entries.ts";
 import { startInterval } from "../../runtime/time/clock.ts";
 import { inspectorOf, refsOf } from "../../store/access.ts";
 import { holdersOf } from "../../store/admin/holders.ts";
+import { isInternal } from "../../store/admin/internal-objects.ts";
 import { usageOf } from "../../store/admin/usage.ts";
 import { parseTarget } from "../../store/target.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
@@ -37,7 +38,7 @@ export const STORE_ROUTES: readonly ServerRoute[] = [
   {
     method: "GET",
     path: "/v1/stores",
-    about: "Lists the stores of this server, with their size and use.",
+    about: "Lists the stores of this server, with their size and use. `run` changes when the server restarts.",
     access: "read",
     answers: { 200: "the result, as JSON" },
     handle({ context, response }) {
@@ -52,13 +53,10 @@ export const STORE_ROUTES: readonly ServerRoute[] = [
         isNode: context.node !== undefined,
         hasTasks: context.tasks.hosts.has(name),
       }));
-      sendJson(response, 200, { stores });
+      sendJson(response, 200, { stores, run: context.run });
     },
   },
-  reportRoute("Returns the store's statistics.", "stats", call => ({
-    ...storeOf(call).stats(),
-    spillDirectories: undefined,
-  })),
+  reportRoute("Returns the store's statistics.", "stats", call => storeOf(call).stats()),
   reportRoute("Returns the bytes held by each process, and the evictable bytes.", "usage", async call => ({
     usage: usageOf(await holderRowsOf(call)),
   })),
@@ -105,6 +103,15 @@ export const STORE_ROUTES: readonly ServerRoute[] = [
     query: [{ name: "prefix", about: "only names with this prefix" }, ...PAGING],
     answers: { 200: "the counters, and the cursor of the next page" },
     handle: call => sendListing(call, { store: storeOf(call).name, list: String(call.query), of: "counters" }),
+  },
+  {
+    method: "GET",
+    path: "/v1/stores/{store}/memory",
+    about: "Returns the heap bytes by kind of holder, by prefix of name, and of pinned objects by their creator.",
+    access: "read",
+    query: [{ name: "prefix", about: "group only the names with this prefix, by what follows it" }],
+    answers: { 200: "the result, as JSON" },
+    handle: call => sendListing(call, { store: storeOf(call).name, list: String(call.query), of: "memory" }),
   },
   {
     ...reportRoute(
@@ -188,7 +195,8 @@ async function sendEvents(call: ServerCall): Promise<void> {
   const heartbeat = startInterval(() => response.write(": still here\n\n"), EVENT_HEARTBEAT_MS);
   try {
     for await (const { id, event } of context.feeds.read(store, last, signal)) {
-      const text = `id: ${id}\nevent: ${event.kind}\ndata: ${JSON.stringify(event)}\n\n`;
+      const data = JSON.stringify("ref" in event && isInternal(event) ? { ...event, isInternal: true } : event);
+      const text = `id: ${id}\nevent: ${event.kind}\ndata: ${data}\n\n`;
       if (!response.write(text)) await drained(call, signal);
     }
   } finally {

@@ -1,10 +1,10 @@
-import { hostReportOf } from "../../tasks/host/report.ts";
-import { MAX_RECENT_FAILURES, MAX_RECENT_TASKS, type TaskRecord } from "../../tasks/scheduler/task-journal.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
 import { notFound } from "../http/http-error.ts";
 import { wholeNumber } from "../http/query.ts";
 import { sendJson } from "../http/send.ts";
 import { demandOf } from "../tasks/demand.ts";
+import { hostReportOf } from "../tasks/host-report.ts";
+import { MAX_RECENT_FAILURES, MAX_RECENT_TASKS, type TaskRecord } from "../tasks/task-journal.ts";
 import { sendReport } from "./call.ts";
 
 const LISTED = { usual: 1000, max: 100_000 };
@@ -18,12 +18,9 @@ export const TASK_ROUTES: readonly ServerRoute[] = [
     about: "Accepts a client's task requests, one JSON message per line, until it closes the connection.",
     access: "write",
     isEndless: true,
-    accepts: ["application/x-ndjson"],
-    gives: ["application/x-ndjson"],
     answers: {
       101: "messages about its tasks follow, after `Upgrade: plasmid-rpc`",
-      200: "messages about its tasks in the body, without Upgrade",
-      400: "the client uses another version of the task protocol",
+      400: "the request is no upgrade, or the client's release has another sharing number",
       404: RESPONSES[404],
     },
     handle: ({ context, path, request, response }) => context.tasks.connect(path.store!, request, response),
@@ -55,7 +52,7 @@ export const TASK_ROUTES: readonly ServerRoute[] = [
   {
     method: "GET",
     path: "/v1/stores/{store}/tasks/recent",
-    about: `The last ${MAX_RECENT_TASKS} tasks and the last ${MAX_RECENT_FAILURES} failures, newest first. Running tasks are included once they print something.`,
+    about: `The last ${MAX_RECENT_TASKS} tasks and the last ${MAX_RECENT_FAILURES} failures, newest first. Running tasks are included once they print something, and calls of actors if they fail.`,
     access: "read",
     answers: RESPONSES,
     handle: call => sendReport(call, () => listRecent(call)),
@@ -73,11 +70,12 @@ export const TASK_ROUTES: readonly ServerRoute[] = [
 const MAX_SUMMARY_LENGTH = 300;
 
 function summaryOf({ error, log, isLogTruncated: _, ...record }: TaskRecord): object {
-  const firstLine = (text?: string) => text?.slice(0, MAX_SUMMARY_LENGTH).split("\n", 1)[0];
+  // Not only the first line, which is "{" for a thrown object.
+  const oneLine = (text?: string) => text?.replace(/\s+/g, " ").slice(0, MAX_SUMMARY_LENGTH);
   return {
     ...record,
-    error: firstLine(error?.message) ?? null,
-    thrown: firstLine(error?.thrown),
+    error: oneLine(error?.message) ?? null,
+    thrown: oneLine(error?.thrown),
     hasLog: log.length > 0,
   };
 }

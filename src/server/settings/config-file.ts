@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { parse, TomlError } from "smol-toml";
 import { editDistance } from "../../base/option-names.ts";
 import { decodeText } from "../../base/text/text-file.ts";
+import { checkVariables } from "../../base/variables.ts";
 import { SETTINGS, variableOf } from "./list.ts";
 import { SettingsError } from "./settings-error.ts";
 
@@ -93,7 +94,8 @@ export function withoutServiceLinks(
  *
  * @throws SettingsError that suggests the correct name
  */
-export function checkVariables(environment: Record<string, string | undefined>): void {
+export function checkServerVariables(environment: Record<string, string | undefined>): void {
+  checkVariables(environment);
   // Allow PLASMID_STORE, which the other CLI commands use. It would otherwise be rejected as a typo for PLASMID_STORES.
   const known = ["PLASMID_STORE", CONFIG_VARIABLE, ...SETTINGS.map(variableOf)];
   for (const name of Object.keys(environment)) {

@@ -40,6 +40,11 @@ const DEFINITIONS = {
     about: "interval between snapshots; 0: only at stop",
     defaultValue: "300",
   },
+  "trust-snapshot": {
+    kind: "flag",
+    about: "load a snapshot even if other users could change it, as on a volume that a group shares",
+    defaultValue: false,
+  },
   checksum: {
     kind: "flag",
     about: "checksum each object in memory, in all clients, to detect corruption",

@@ -6,7 +6,7 @@ import { parseSize } from "../../base/units/size.ts";
 import { parseDirectoryUrl } from "../../cluster/directory/url.ts";
 import { NODE_TIMEOUT_MS } from "../../cluster/timeouts.ts";
 import { normalizeAddress } from "./address.ts";
-import { CONFIG_VARIABLE, checkVariables, readConfigFile, withoutServiceLinks } from "./config-file.ts";
+import { CONFIG_VARIABLE, checkServerVariables, readConfigFile, withoutServiceLinks } from "./config-file.ts";
 import { type Kind, keyOf, SETTINGS, type Setting, type SettingName, type SettingValues, variableOf } from "./list.ts";
 import { SettingsError } from "./settings-error.ts";
 
@@ -41,7 +41,7 @@ export function collectSettings(
   variables: Record<string, string | undefined>,
 ): GivenSettings {
   const environment = withoutServiceLinks(variables);
-  checkVariables(environment);
+  checkServerVariables(environment);
   const path = configFile ?? environment[CONFIG_VARIABLE];
   const file = path ? readConfigFile(path) : new Map<string, never>();
   const given: GivenSettings = new Map();

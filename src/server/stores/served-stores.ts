@@ -1,6 +1,7 @@
 import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../../base/errors.ts";
 import { pidLabel } from "../../base/system/process-id.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
+import { warn } from "../../base/warnings.ts";
 import { startInterval } from "../../runtime/time/clock.ts";
 import { gateOf, maintenanceOf } from "../../store/access.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
@@ -36,7 +37,7 @@ export class ServedStores {
       }
       for (const store of this.#stores.values()) {
         if (!this.#created.has(store)) stateOptions(store, wanted);
-        logIgnoredOptions(store, wanted, log);
+        warnOfIgnoredOptions(store, wanted);
       }
     } catch (error) {
       this.removeCreated();
@@ -165,11 +166,11 @@ function stateOptions({ name }: Store, { capacity, spill, directory }: OpenOptio
   }
 }
 
-/** Logs options that are ignored because the store already exists. Otherwise users would notice only when it fills. */
-function logIgnoredOptions(store: Store, { capacity = 0, spill }: OpenOptions, log: Log): void {
+/** Reports options that are ignored because the store already exists. Otherwise users would notice only when it fills. */
+function warnOfIgnoredOptions(store: Store, { capacity = 0, spill }: OpenOptions): void {
   const stats = store.stats();
   const report = (option: string, advice: string) =>
-    log.write("option not applied", { store: store.name, option, advice });
+    warn("PLASMID_OPTION_NOT_APPLIED", `--${option} is not applied to "${store.name}", because ${advice}.`);
   if (stats.capacity < capacity)
     report("capacity", `the store exists with ${formatBytes(stats.capacity)}: raise that with plasmid resize`);
   if (spill.length > 0 && stats.spillDirectories === 0)

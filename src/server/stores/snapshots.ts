@@ -23,8 +23,8 @@ export class Snapshots {
     this.#log = log;
   }
 
-  /** @throws (rejects) SettingsError, and the errors of `load` */
-  async load(): Promise<void> {
+  /** Whoever can write a snapshot chooses what its store holds. @throws (rejects) SettingsError, and as `load` */
+  async load(isTrusted: boolean): Promise<void> {
     try {
       // Otherwise the mistake would show only at the first save.
       mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
@@ -33,11 +33,15 @@ export class Snapshots {
       const { code } = error as NodeJS.ErrnoException;
       throw new SettingsError(`the snapshot directory ${this.#directory} cannot be written: ${code}`);
     }
-    for (const store of this.#stores) {
-      const file = this.#fileOf(store);
+    for (const file of isTrusted ? [] : this.#stores.map(store => this.#fileOf(store))) {
       const exposure = exposureOf(file);
       if (exposure !== undefined)
-        this.#log.write("warning", { reason: `the snapshot ${file} could be forged, because ${exposure}` });
+        throw new SettingsError(
+          `the snapshot ${file} could be forged, because ${exposure}. If you trust those users, add --trust-snapshot`,
+        );
+    }
+    for (const store of this.#stores) {
+      const file = this.#fileOf(store);
       const start = now();
       const { loaded, ...counts } = await load(store, file, { once: true });
       if (loaded) this.#log.write("snapshot loaded", { store: store.name, file, ...counts, ms: msSince(start) });
@@ -68,7 +72,7 @@ export class Snapshots {
       const where = { store: store.name, file: this.#fileOf(store) };
       const start = now();
       try {
-        const { objects, bytes, missing } = await saveFile(store, where.file, { signal, isPrivate: true });
+        const { objects, bytes, missing } = await saveFile(store, where.file, { signal, createsDirectory: true });
         const details = { ...where, objects, bytes, ms: msSince(start) };
         const reason = missing && missingText(store, missing);
         this.#log.write(reason ? "error" : "snapshot saved", { ...details, ...(reason && { reason }) });

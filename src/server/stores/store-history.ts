@@ -5,7 +5,7 @@ import { cacheNameOf } from "../../cache/entries.ts";
 import { type CacheCounters, cacheStatsOf } from "../../cache/stats.ts";
 import { now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import { gateOf, inspectorOf } from "../../store/access.ts";
-import type { HeldBytes } from "../../store/admin/held-bytes.ts";
+import type { HeldBytes } from "../../store/admin/holders.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
 import type { Store } from "../../store/store.ts";
 import { HISTORY_INTERVAL_MS, HISTORY_SCAN_PAUSE_MS_PER_OBJECT, HISTORY_SPAN_MS } from "../timeouts.ts";

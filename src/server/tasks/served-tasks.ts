@@ -25,19 +25,18 @@ import {
   type ClientExecutable,
   EXECUTABLE_HEADER,
   isClientRequest,
-  PROTOCOL_HEADER,
+  RELEASE_HEADER,
   RESUBMITS_HEADER,
-  TASK_PROTOCOL,
-  UNDECLARED_PROTOCOL,
-  type Welcome,
+  type ServerWelcome,
 } from "../../tasks/protocol/messages.ts";
-import { TaskJournal } from "../../tasks/scheduler/task-journal.ts";
+import { canShareWith, describeMismatch, OWN_RELEASE } from "../../tasks/protocol/release.ts";
 import { badRequest, HttpError } from "../http/http-error.ts";
 import type { Log } from "../process/log.ts";
 import { amountsOf, type ServeSettings } from "../settings/resolve.ts";
 import { SettingsError } from "../settings/settings-error.ts";
 import type { ServedStores } from "../stores/served-stores.ts";
 import { ClientOutbox } from "./client-outbox.ts";
+import { TaskJournal } from "./task-journal.ts";
 
 /** Runs clients' tasks, with one TaskHost per served store. */
 export class ServedTasks {
@@ -101,7 +100,7 @@ export class ServedTasks {
 
   /** Returns a store's recent tasks. @throws HttpError if the server runs no tasks for the store */
   journalOf(store: string): TaskJournal {
-    return this.of(store).scheduler.history.journal!;
+    return this.of(store).scheduler.history.journal as TaskJournal;
   }
 
   /** Enables exchanging the store's tasks with other cluster nodes. */
@@ -139,25 +138,23 @@ export class ServedTasks {
   /**
    * Serves the task requests of one client, until it disconnects or the server stops.
    *
-   * @throws (rejects) HttpError if the client uses another protocol version
+   * @throws (rejects) HttpError if the client has another sharing number
    */
   async connect(store: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    checkRelease(request);
     const host = this.of(store);
-    const protocol = request.headers[PROTOCOL_HEADER] ?? UNDECLARED_PROTOCOL;
-    if (Number(protocol) !== TASK_PROTOCOL) {
-      const what = `the client uses task protocol ${protocol}, but the server uses task protocol ${TASK_PROTOCOL}`;
-      throw new HttpError(400, "ERR_PLASMID_VERSION", what);
-    }
     const executable = executableOf(request);
     // The client may have started after an edit.
     this.#code!.expire();
-    const connection = accept(response, "application/x-ndjson", this.#ending.signal);
+    const connection = accept(response, this.#ending.signal);
     const outbox = new ClientOutbox(connection);
     this.#outboxes.add(outbox);
     const { send } = outbox;
     const owner = host.clients.add({ send, resubmits: RESUBMITS_HEADER in request.headers, executable });
     const isJoining = host.welcome.isNode && this.#cluster === undefined;
-    connection.write(jsonLineOf({ ...host.welcome, ...(isJoining && { isJoining }) } satisfies Welcome));
+    connection.write(
+      jsonLineOf({ ...host.welcome, ...OWN_RELEASE, ...(isJoining && { isJoining }) } satisfies ServerWelcome),
+    );
     const receive = (message: unknown) => {
       if (!isClientRequest(message)) throw new TypeError("invalid task request");
       outbox.setUnhurried("isUnhurried" in message);
@@ -218,11 +215,26 @@ export class ServedTasks {
 }
 
 /** @throws HttpError */
+function checkRelease({ headers }: IncomingMessage): void {
+  const [sharing = 0, release, pid] = (headers[RELEASE_HEADER] as string | undefined)?.split(" ") ?? [];
+  const client = { sharing: Number(sharing), release };
+  if (canShareWith(client)) return;
+  const who = pid === undefined ? "the client" : `the client, process ${pid},`;
+  throw new HttpError(400, "ERR_PLASMID_VERSION", describeMismatch(who, client, `the server, process ${process.pid}`));
+}
+
+/** @throws HttpError */
 function executableOf({ headers }: IncomingMessage): ClientExecutable | undefined {
   if (headers[EXECUTABLE_HEADER] === undefined) return undefined;
   const [version, builtAt] = String(headers[EXECUTABLE_HEADER]).split(" ");
   if (Number.isFinite(Number(builtAt))) return { version: version!, builtAt: Number(builtAt) };
   throw badRequest(`the header ${EXECUTABLE_HEADER} must hold a version and a time`);
+}
+
+/** Fails like the constructor of `ServedTasks`, but needs no open store. */
+export function checkModules({ workers, modules, allowCode }: ServeSettings): void {
+  rulesOf(modules, allowCode);
+  if (workers > 0) programOf(modules);
 }
 
 function rulesOf(modules: readonly string[], allowCode: boolean): ModuleRules {

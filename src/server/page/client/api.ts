@@ -1,45 +1,18 @@
+import { ApiError, acrossOutages, request, signOut, sleep, untilOutage } from "./connection.ts";
 import { button, el, failure } from "./elements.ts";
 
-/** The sessionStorage key of the user's token. It has the path prefix, because servers behind a proxy share an origin. */
-const TOKEN = `plasmid-token${location.pathname.slice(0, -1)}`;
-
-/** Event fired when the token is missing or rejected. */
-export const SIGNED_OUT = "signed-out";
-
-export class ApiError extends Error {
-  constructor(
-    readonly status: number,
-    message: string,
-    readonly code?: string,
-  ) {
-    super(message);
-  }
+/** Reads JSON. While the server is down, it waits. @throws ApiError with the server's error message */
+export function get<T>(path: string, signal: AbortSignal): Promise<T> {
+  return acrossOutages(signal, async signal => (await request(path, { signal })).json() as Promise<T>);
 }
 
-export function useToken(token: string | null): void {
-  if (token === null) sessionStorage.removeItem(TOKEN);
-  else sessionStorage.setItem(TOKEN, token);
-}
-
-/** Sends an API request with the user's token. @throws ApiError with the server's error message */
-export async function request(
-  path: string,
-  init: RequestInit & { headers?: Record<string, string> } = {},
-): Promise<Response> {
-  const token = sessionStorage.getItem(TOKEN);
-  const headers = { ...init.headers, ...(token !== null && { authorization: `Bearer ${token}` }) };
-  const response = await fetch(path, { ...init, headers }).catch(error => {
-    if (init.signal?.aborted) throw error;
-    throw new ApiError(0, "the server is not responding");
+/** Sends a change, at most once. @throws ApiError */
+export async function change(method: string, path: string): Promise<Response> {
+  // A paused server would carry it out at some later time.
+  if (untilOutage().aborted) throw new ApiError(0, "Nothing was changed, because the server was down. Try again.");
+  return await request(path, { method }).catch((error: ApiError) => {
+    throw error.status === 0 ? new ApiError(0, "The server did not confirm the change. Refresh to check it.") : error;
   });
-  if (response.ok) return response;
-  const { error } = (await response.json().catch(() => ({}))) as { error?: { code: string; message: string } };
-  if (response.status === 401) dispatchEvent(new Event(SIGNED_OUT));
-  throw new ApiError(response.status, error?.message ?? response.statusText, error?.code);
-}
-
-export async function get<T>(path: string, signal?: AbortSignal): Promise<T> {
-  return (await request(path, { signal: signal ?? null })).json() as Promise<T>;
 }
 
 export function storePath(store: string, rest: string, query: Record<string, string> = {}): string {
@@ -51,16 +24,17 @@ export function storePath(store: string, rest: string, query: Record<string, str
  * Calls `work` repeatedly until the signal aborts, except while the page is hidden. Pauses for at least `pauseMs`, and
  * longer when responses are slow, as they are for stores with many objects.
  */
-export async function repeat(pauseMs: number, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
+async function repeat(pauseMs: number, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
   let before = 0;
   while (!signal.aborted) {
     const since = performance.now();
+    const outage = untilOutage();
     if (!document.hidden) await work();
-    const took = performance.now() - since;
+    const took = outage.aborted ? 0 : performance.now() - since;
     // Back off only after two slow responses in a row, because the first one may just be delayed by the page load.
     const pause = Math.max(pauseMs, Math.min(took, before) * 10);
     before = took;
-    await new Promise(resolve => setTimeout(resolve, pause));
+    await sleep(pause);
   }
 }
 
@@ -88,10 +62,5 @@ export function follow<T>(
 /** Shows why a change failed. If the token only permits reading, offers to enter another. */
 export function showRefusal(status: HTMLElement, error: unknown): void {
   status.replaceChildren(failure(error));
-  if (!(error instanceof ApiError && error.status === 403)) return;
-  const changeToken = () => {
-    useToken(null);
-    dispatchEvent(new Event(SIGNED_OUT));
-  };
-  status.append(button("Use another token", changeToken));
+  if (error instanceof ApiError && error.status === 403) status.append(button("Use another token", signOut));
 }

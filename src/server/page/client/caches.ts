@@ -3,12 +3,13 @@ import { Chart, increaseOf, rateOf } from "./chart.ts";
 import type { CacheCounters, CacheEntry, CacheList, CacheStats, CacheSummary, Sample } from "./data.ts";
 import { button, caption, choice, el, facts, failure, labelled, onTyped, searchFields, table } from "./elements.ts";
 import { historyCharts } from "./history.ts";
+import { titleOf } from "./objects.ts";
 import { ageText, bytesText, countText, percentText, plural, processText, rateText } from "./units.ts";
 import { addressOf, type View, type ViewContext } from "./view.ts";
 import { WindowTable } from "./window-table.ts";
 
 const PAGE = "1000";
-const ORDERS = { made: "newest first", bytes: "largest first", name: "key" };
+const ORDERS = { createdAt: "newest first", bytes: "largest first", name: "key" };
 const COUNTERS = { Hits: "hits", Misses: "misses", Stale: "stale", Computed: "runs", Errors: "errors" } as const;
 
 const counterTexts = (counters: CacheCounters) => Object.values(COUNTERS).map(name => countText(counters[name]));
@@ -81,10 +82,11 @@ function charts(): Chart[] {
   ];
 }
 
-function entryCells(store: string, { key, namespaces, isError, ref, bytes, made }: CacheEntry): (Node | string)[] {
-  const text = key === null ? "(hashed key)" : key || "(empty key)";
+function entryCells(store: string, entry: CacheEntry): (Node | string)[] {
+  const { namespaces, isError, ref, bytes, createdAt } = entry;
+  const text = titleOf({ entry });
   const link = el("a", { href: addressOf(store, "object", { name: ref }), title: text }, text);
-  return [link, bytesText(bytes), namespaces.join(" › "), isError ? "error" : "value", ageText(made)];
+  return [link, bytesText(bytes), namespaces.join(" › "), isError ? "error" : "value", ageText(createdAt)];
 }
 
 function entriesOf(store: string, signal: AbortSignal): HTMLElement[] {
@@ -108,7 +110,7 @@ function entriesOf(store: string, signal: AbortSignal): HTMLElement[] {
     list.replaceChildren(entries.element);
   };
   const search = el("input", { type: "search", autocomplete: "off" });
-  const order = choice(ORDERS, "made", load);
+  const order = choice(ORDERS, "createdAt", load);
   onTyped(search, load);
   load();
   return [

@@ -1,5 +1,5 @@
 import type { ChannelSummary } from "../../preview/types.ts";
-import { follow, get, request, showRefusal, storePath } from "./api.ts";
+import { change, follow, get, showRefusal, storePath } from "./api.ts";
 import type { ChannelDetails, ChannelMessage } from "./data.ts";
 import { button, caption, choice, confirmed, el, failure, fields, labelled, table } from "./elements.ts";
 import { bytesText, countText, plural, spanText } from "./units.ts";
@@ -132,13 +132,13 @@ class MessageList {
           : `${countText(offset + 1)} to ${countText(offset + messages.length)} of ${countText(total)}`;
       this.#list.replaceChildren(messages.length === 0 ? "" : messageTable(store, messages));
     } catch (error) {
-      if (!signal.aborted) this.#summary.replaceChildren(failure(error));
+      this.#summary.replaceChildren(failure(error));
     }
   }
 
   async #confirmRequeue(): Promise<void> {
     const about = "Each goes back to the channel that it came from, and is tried again.";
-    if (!(await confirmed(`Requeue the dead letters in ${this.#name}?`, about, "Requeue"))) return;
+    if (!(await confirmed(this.#context, `Requeue the dead letters in ${this.#name}?`, about, "Requeue"))) return;
     await this.#post<{ requeued: number; left: number }>("/requeue", ({ requeued, left }) => {
       const rest =
         left === 0 ? "" : ` ${countText(left)} stayed, because their source is full, has ended or is unknown.`;
@@ -148,13 +148,13 @@ class MessageList {
 
   async #confirmPurge(): Promise<void> {
     const about = "All its ready and delayed messages will be deleted permanently. Running ones stay.";
-    if (!(await confirmed(`Purge ${this.#name}?`, about, "Purge"))) return;
+    if (!(await confirmed(this.#context, `Purge ${this.#name}?`, about, "Purge"))) return;
     await this.#post<{ purged: number }>("/purge", ({ purged }) => `Purged ${plural(purged, "message")}.`);
   }
 
   async #post<R>(action: string, describe: (result: R) => string): Promise<void> {
     try {
-      const response = await request(this.#path(action), { method: "POST" });
+      const response = await change("POST", this.#path(action));
       this.#status.replaceChildren(el("p", {}, describe((await response.json()) as R)));
       await this.load(0);
     } catch (error) {

@@ -64,7 +64,7 @@ export function holdersOf(ref: string, signal: AbortSignal): HTMLElement {
       list.replaceChildren(
         nodes.length === 0 ? "No live node holds this object." : escapeBidi(nodes.map(nameOf).join(", ")),
       ),
-    error => signal.aborted || list.replaceChildren(failure(error)),
+    error => list.replaceChildren(failure(error)),
   );
   return list;
 }
@@ -89,7 +89,7 @@ function finder(signal: AbortSignal): HTMLElement {
     event.preventDefault();
     refOf(input.value, signal).then(
       ref => found.replaceChildren(holdersOf(ref, signal)),
-      error => signal.aborted || found.replaceChildren(failure(error)),
+      error => found.replaceChildren(failure(error)),
     );
   });
   return el("section", {}, el("h2", {}, "Locate an object"), form, found);

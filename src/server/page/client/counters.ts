@@ -15,7 +15,6 @@ export const counters: View = {
     let following = new AbortController();
     const load = () => {
       const prefix = search.value;
-      if (signal.aborted) return;
       history.replaceState(null, "", addressOf(store, "counters", { prefix }));
       following.abort();
       following = new AbortController();

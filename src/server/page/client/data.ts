@@ -15,6 +15,12 @@ export interface StoreSummary {
   hasTasks: boolean;
 }
 
+export interface Server {
+  /** Changes when the server restarts. */
+  run: string;
+  stores: StoreSummary[];
+}
+
 type Instance = { state: string; pid: number; node?: string; note?: string };
 
 export interface TaskReport {
@@ -39,7 +45,7 @@ interface TaskRun {
 }
 
 export interface RecentTask extends TaskRun {
-  /** The first line of the message. */
+  /** The start of the message, on one line. */
   error: string | null;
   thrown?: string;
   hasLog: boolean;
@@ -54,6 +60,7 @@ export interface TaskDetails extends TaskRun {
   error: { message: string; stack: string | null } | null;
   log: { printed: string; isError: boolean }[];
   isLogTruncated: boolean;
+  isActor?: true;
 }
 
 export interface ClusterNode {
@@ -95,7 +102,7 @@ export interface Stats {
   clients: number;
   spilled: number;
   spilledBytes: number;
-  spillFolders: number;
+  spillDirectories: number;
 }
 
 /** A store's metrics at one point in time. */
@@ -145,7 +152,7 @@ export interface CacheEntry {
   isError: boolean;
   ref: string;
   bytes: number;
-  made: string;
+  createdAt: string;
 }
 
 export interface ChannelMessage {
@@ -189,7 +196,7 @@ export interface ObjectRow extends Related {
   bytes: number;
   /** The size of the parts that a version of a collection shares with others. */
   partBytes?: number;
-  made: string;
+  createdAt: string;
   pins: number;
   contained: number;
   references: number;
@@ -207,6 +214,8 @@ export interface Related {
   ref: string;
   name?: string;
   structure?: StructureName;
+  /** Set in the preview of a cache's entry. */
+  entry?: Pick<CacheEntry, "key" | "namespaces" | "isError">;
 }
 
 export interface ObjectDetails {
@@ -228,11 +237,19 @@ export interface Process extends ProcessId {
   handledBytes: number;
   draftCount: number;
   draftBytes: number;
-  /** Absent for a process of a release before 0.4. */
+  /** Absent if the process has closed the store meanwhile. */
   forcedCollections?: number;
   forcedCollectionMs?: number;
   forcedYoungCollections?: number;
   forcedYoungCollectionMs?: number;
+}
+
+export interface MemoryReport {
+  /** Bytes by kind of hold. */
+  held: Sample["held"] & { draft: number };
+  groups: (({ prefix: string } | { kind: string }) & { count: number; bytes: number; pinnedBytes: number })[];
+  /** The pinned objects that each process has created, largest first. */
+  pinnedByCreator: (ProcessId & { count: number; bytes: number })[];
 }
 
 export interface StoreEvent extends Partial<Related>, Partial<ProcessId> {
@@ -241,4 +258,5 @@ export interface StoreEvent extends Partial<Related>, Partial<ProcessId> {
   time?: string;
   /** For a `gap` event, the number of missed events. */
   missed?: number;
+  isInternal?: true;
 }

@@ -1,3 +1,5 @@
+import type { ViewContext } from "./view.ts";
+
 type Child = Node | string;
 type Rows = readonly (readonly Child[])[];
 
@@ -54,12 +56,12 @@ export function choice(options: Record<string, string>, selected: string, onChan
 
 const TYPING_PAUSE_MS = 250;
 
-/** Calls `listener` when the user pauses after typing. */
+/** Calls `listener` when the user pauses after typing, unless the view has closed by then. */
 export function onTyped(input: HTMLInputElement, listener: () => void): void {
   let timer = 0;
   input.addEventListener("input", () => {
     clearTimeout(timer);
-    timer = setTimeout(listener, TYPING_PAUSE_MS);
+    timer = setTimeout(() => input.isConnected && listener(), TYPING_PAUSE_MS);
   });
 }
 
@@ -96,18 +98,29 @@ export function color(name: string): string {
   return getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
 }
 
-/** Asks the user to confirm an irreversible action. Escape and Cancel resolve to false. */
-export function confirmed(question: string, about: string, action: string): Promise<boolean> {
+/** Asks the user to confirm an irreversible action. Escape, Cancel and the end of the view resolve to false. */
+export function confirmed(
+  { store, signal }: ViewContext,
+  question: string,
+  about: string,
+  action: string,
+): Promise<boolean> {
   return new Promise(resolve => {
     const title = el("h2", { id: "question" }, question);
-    const dialog = el("dialog", { "aria-labelledby": "question" }, title, el("p", {}, about));
+    const dialog = el(
+      "dialog",
+      { "aria-labelledby": "question" },
+      title,
+      el("p", {}, "In the store ", el("b", {}, store), ". ", about),
+    );
     const cancel = button("Cancel", () => dialog.close("no"), { autofocus: "" });
     const go = button(action, () => dialog.close("yes"), { class: "danger" });
     dialog.append(fields(cancel, go));
     dialog.addEventListener("close", () => {
       dialog.remove();
-      resolve(dialog.returnValue === "yes");
+      resolve(dialog.returnValue === "yes" && !signal.aborted);
     });
+    signal.addEventListener("abort", () => dialog.close());
     document.body.append(dialog);
     dialog.showModal();
   });

@@ -1,6 +1,7 @@
-import { request, storePath } from "./api.ts";
+import { storePath } from "./api.ts";
+import { acrossOutages, request, sleep } from "./connection.ts";
 import type { StoreEvent } from "./data.ts";
-import { button, el, failure, fields, table, tableRow } from "./elements.ts";
+import { button, el, failure, fields, labelled, table, tableRow } from "./elements.ts";
 import { titleOf } from "./objects.ts";
 import { bytesText, clockText, countText, processText } from "./units.ts";
 import { addressOf, type View } from "./view.ts";
@@ -34,25 +35,32 @@ export const events: View = {
     const list = table("Events, newest first", ["Time", "Event", "Object", "Size", "Process"], [], "events");
     const body = list.querySelector("tbody")!;
     const status = el("p", { class: "caption", role: "status" }, "Waiting for events.");
+    const internal = el("input", { type: "checkbox" });
     let fresh: StoreEvent[] = [];
     let last: string | undefined;
     let reading: AbortController | undefined;
+    const showStatus = () => {
+      status.textContent =
+        body.childElementCount === 0 ? "Waiting for events." : `The last ${MAX_ROWS} events, newest first.`;
+    };
+    const stream = async (signal: AbortSignal) => {
+      // EventSource cannot send a token.
+      const headers: Record<string, string> = last === undefined ? {} : { "last-event-id": last };
+      const response = await request(storePath(store, "events"), { headers, signal });
+      showStatus();
+      for await (const { id, data } of readEvents(response)) {
+        const event: StoreEvent = JSON.parse(data);
+        last = id;
+        if (internal.checked || !event.isInternal) fresh.push(event);
+        if (fresh.length > MAX_ROWS * 2) fresh = fresh.slice(-MAX_ROWS);
+      }
+    };
     const read = async () => {
-      const own = new AbortController();
-      reading = own;
-      const ended = AbortSignal.any([own.signal, signal]);
+      reading = new AbortController();
+      const ended = AbortSignal.any([reading.signal, signal]);
       while (!ended.aborted) {
-        try {
-          for await (const { id, data } of readEvents(storePath(store, "events"), last, ended)) {
-            last = id;
-            fresh.push(JSON.parse(data));
-            if (fresh.length > MAX_ROWS * 2) fresh = fresh.slice(-MAX_ROWS);
-          }
-        } catch (error) {
-          if (ended.aborted) return;
-          status.replaceChildren(failure(error));
-        }
-        await new Promise(resolve => setTimeout(resolve, RETRY_MS));
+        await acrossOutages(ended, stream).catch(error => ended.aborted || status.replaceChildren(failure(error)));
+        await sleep(RETRY_MS);
       }
     };
     const timer = setInterval(() => {
@@ -60,14 +68,14 @@ export const events: View = {
       for (const event of fresh.slice(-MAX_ROWS)) body.prepend(tableRow(cellsOf(store, event)));
       fresh = [];
       while (body.childElementCount > MAX_ROWS) body.lastElementChild!.remove();
-      if (reading !== undefined) status.textContent = `The last ${MAX_ROWS} events, newest first.`;
+      if (reading !== undefined) showStatus();
     }, DRAW_MS);
     signal.addEventListener("abort", () => clearInterval(timer));
     const pause = button("Pause", () => {
       if (reading === undefined) {
         void read();
         pause.textContent = "Pause";
-        status.textContent = "Waiting for events.";
+        showStatus();
       } else {
         reading.abort();
         reading = undefined;
@@ -75,19 +83,13 @@ export const events: View = {
         status.textContent = "Paused. The server buffers new events for a short time.";
       }
     });
-    container.append(fields(pause), status, list);
+    container.append(fields(pause, labelled("Show internal objects", internal)), status, list);
     void read();
   },
 };
 
-/** Reads server-sent events using fetch, because EventSource cannot send a token. @throws ApiError */
-async function* readEvents(
-  path: string,
-  after: string | undefined,
-  signal: AbortSignal,
-): AsyncGenerator<{ id: string; data: string }, void> {
-  const headers: Record<string, string> = after === undefined ? {} : { "last-event-id": after };
-  const { body } = await request(path, { headers, signal });
+/** Parses server-sent events. */
+async function* readEvents({ body }: Response): AsyncGenerator<{ id: string; data: string }, void> {
   const reader = body!.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
   for (;;) {

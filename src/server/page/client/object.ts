@@ -1,6 +1,7 @@
 import type { Preview } from "../../preview/types.ts";
-import { ApiError, get, request, showRefusal, storePath } from "./api.ts";
+import { change, get, showRefusal, storePath } from "./api.ts";
 import { holdersOf } from "./cluster.ts";
+import { ApiError } from "./connection.ts";
 import type { ObjectDetails, ObjectRow, Process, Related } from "./data.ts";
 import { button, confirmed, el, facts, failure, fields, labelled, onTyped, searchFields, table } from "./elements.ts";
 import { reasonsOf, titleOf } from "./objects.ts";
@@ -15,7 +16,10 @@ export const object: View = {
   id: "object",
   title: "Object",
   parent: "objects",
-  draw: context => show(context, false),
+  draw(context) {
+    context.container.append(el("p", {}, "Loading…"));
+    return show(context, false);
+  },
 };
 
 async function show(context: ViewContext, restore: boolean): Promise<void> {
@@ -36,17 +40,18 @@ async function show(context: ViewContext, restore: boolean): Promise<void> {
   container.replaceChildren(
     el("h2", { class: "name" }, titleOf(object)),
     facts({
+      ...(object.entry?.namespaces.length && { Namespace: object.entry.namespaces.join(" › ") }),
       Size:
         object.bytes < 1024 ? bytesText(object.bytes) : `${bytesText(object.bytes)} (${countText(object.bytes)} bytes)`,
       ...(object.partBytes !== undefined && { "Shared parts": bytesText(object.partBytes) }),
       State: object.state,
       "Held by": reasonsOf(object),
-      Created: `${new Date(object.made).toLocaleString("en-GB")}${object.creator === 0 ? "" : ` by process ${creator}`}`,
+      Created: `${new Date(object.createdAt).toLocaleString("en-GB")}${object.creator === 0 ? "" : ` by process ${creator}`}`,
       ...(object.site !== undefined && { "Call site": el("code", {}, object.site) }),
       Ref: el("code", {}, object.ref),
     }),
     actions(context, object),
-    el("h2", {}, "Value"),
+    el("h2", {}, object.entry?.isError ? "Cached error" : "Value"),
     ...valueSection(context, object, value),
     ...(value.kind === "on-disk" ? [more] : []),
     el("h2", {}, "Holders"),
@@ -88,7 +93,6 @@ function valueSection({ store, query, signal }: ViewContext, { ref }: ObjectRow,
   };
   const lookUp = async () => {
     const key = field.value;
-    if (signal.aborted) return;
     query.set("key", key);
     history.replaceState(null, "", addressOf(store, "object", Object.fromEntries(query)));
     const elements = key === "" ? valueElements(store, whole) : await entryOf(key);
@@ -121,10 +125,10 @@ function actions(context: ViewContext, row: ObjectRow): HTMLElement {
   const { store, container } = context;
   const status = el("div", { role: "status" });
   const run = async (question: string, about: string, action: string, method: string, rest: string) => {
-    if (!(await confirmed(question, about, action))) return false;
+    if (!(await confirmed(context, question, about, action))) return false;
     try {
       // Use the ref, since the name may have been rebound to another object.
-      await request(storePath(store, rest, { name: row.ref }), { method });
+      await change(method, storePath(store, rest, { name: row.ref }));
       return true;
     } catch (error) {
       showRefusal(status, error);
@@ -132,8 +136,15 @@ function actions(context: ViewContext, row: ObjectRow): HTMLElement {
     }
   };
   const unpin = async () => {
-    const about = "Without a pin, the store may evict the object when it needs the space.";
-    if (await run(`Unpin ${titleOf(row)}?`, about, "Unpin", "POST", "objects/unpin")) await show(context, false);
+    const about =
+      row.name === undefined
+        ? "Without a pin, the object may be removed as soon as nothing else holds it."
+        : "Without a pin, the store may evict the object when it needs the space.";
+    if (!(await run(`Unpin ${titleOf(row)}?`, about, "Unpin", "POST", "objects/unpin"))) return;
+    await show(context, false).catch(error => {
+      if (error instanceof ApiError && [404, 410].includes(error.status)) showRemoved("was unpinned and removed");
+      else status.replaceChildren(failure(error));
+    });
   };
   const evict = async () => {
     const isHeld = reasonsOf(row) !== "nothing";
@@ -141,7 +152,7 @@ function actions(context: ViewContext, row: ObjectRow): HTMLElement {
       ? "The object will be spilled to disk. The next read waits until it is restored."
       : "The object is unreferenced, so it will be removed from the store permanently.";
     if (!(await run(`Evict ${titleOf(row)}?`, about, "Evict", "POST", "objects/evict"))) return;
-    if (isHeld) await show(context, false);
+    if (isHeld) refresh();
     else showRemoved("was evicted");
   };
   const showRemoved = (state: string) => {

@@ -10,7 +10,13 @@ const FIRST_PAGE = "500";
 const PAGE = "10000";
 /** Objects per request when sorting. It is large because each such request makes the server scan all objects. */
 const SORTED_PAGE = "5000";
-const ORDERS = { "": "as stored", name: "name", bytes: "largest first", made: "newest first", pins: "most pins first" };
+const ORDERS = {
+  "": "as stored",
+  name: "name",
+  bytes: "largest first",
+  createdAt: "newest first",
+  pins: "most pins first",
+};
 
 /** A short summary of what holds an object. */
 export function reasonsOf({ pins, contained, leases, handles }: ObjectRow): string {
@@ -23,13 +29,19 @@ export function reasonsOf({ pins, contained, leases, handles }: ObjectRow): stri
   return reasons.length === 0 ? "nothing" : reasons.join(", ");
 }
 
-/** The name of an object or structure, or a prefix of its ref. */
-export function titleOf({ name, ref, structure }: Partial<Related>): string {
+/** The name of an object or structure, the key of a cache's entry, or a prefix of its ref. */
+export function titleOf({ name, ref, structure, entry }: Partial<Related>): string {
+  if (entry !== undefined) return entry.key === null ? "(hashed key)" : entry.key || "(empty key)";
   if (structure !== undefined) return `${structure.kind} ${structure.name}`;
   return name ?? (ref === undefined ? "" : `${ref.slice(0, 16)}…`);
 }
 
-function tableOf({ store, signal }: ViewContext, prefix: string, sort: string, status: HTMLElement): HTMLElement {
+function tableOf(
+  { store, signal }: ViewContext,
+  filter: Record<string, string>,
+  sort: string,
+  status: HTMLElement,
+): HTMLElement {
   const windowTable = new WindowTable<ObjectRow>({
     name: "Objects",
     columns: ["Name", "Size", "Held by", "State", "Age"],
@@ -38,12 +50,12 @@ function tableOf({ store, signal }: ViewContext, prefix: string, sort: string, s
       bytesText(row.bytes + (row.partBytes ?? 0)),
       reasonsOf(row),
       row.state,
-      ageText(row.made),
+      ageText(row.createdAt),
     ],
     async load(after) {
       const order: Record<string, string> =
         sort === "" ? { limit: after.cursor === undefined ? FIRST_PAGE : PAGE } : { limit: SORTED_PAGE, sort };
-      const page = await get<ObjectPage>(storePath(store, "objects", { ...order, prefix, ...after }), signal);
+      const page = await get<ObjectPage>(storePath(store, "objects", { ...order, ...filter, ...after }), signal);
       return { rows: page.objects, cursor: page.cursor };
     },
     describe: count => `${countText(count)} objects`,
@@ -63,14 +75,23 @@ export const objects: View = {
     const list = el("div");
     const load = () => {
       // replaceState doesn't redraw the view, so the search field keeps the focus.
-      history.replaceState(null, "", addressOf(store, "objects", { prefix: search.value, sort: order.value }));
-      list.replaceChildren(tableOf(context, search.value, order.value, status));
+      const [prefix, sort] = [search.value, order.value];
+      history.replaceState(
+        null,
+        "",
+        addressOf(store, "objects", { prefix, sort, internal: internal.checked ? "true" : "" }),
+      );
+      list.replaceChildren(tableOf(context, { prefix, internal: String(internal.checked) }, sort, status));
     };
     const order = choice(ORDERS, query.get("sort") ?? "", load);
+    const internal = el("input", { type: "checkbox" });
+    internal.checked = query.get("internal") === "true";
+    internal.addEventListener("change", load);
     onTyped(search, load);
     const controls = searchFields(
       labelled("Name begins with", search),
       labelled("Order", order),
+      labelled("Show internal objects", internal),
       button("Refresh", load),
     );
     container.append(controls, status, list);

@@ -39,7 +39,7 @@ function summary(stats: Stats): HTMLElement {
     Free: `${bytesText(free)}, largest block ${bytesText(stats.largest)}`,
     Objects: `${countText(stats.objects)} of at most ${countText(stats.maxObjects)}`,
     "On disk":
-      stats.spillFolders === 0 && stats.spilled === 0
+      stats.spillDirectories === 0 && stats.spilled === 0
         ? "spilling is off"
         : `${countText(stats.spilled)} objects, ${bytesText(stats.spilledBytes)}`,
     Processes: countText(stats.clients),

@@ -15,13 +15,14 @@ const SPANS: Record<string, string> = {
   3600000: "last hour",
 };
 
-const addressOfTask = (store: string, { id }: RecentTask) => addressOf(store, "task", { id: String(id) });
+/** It has the run, because ids start again when the server restarts. */
+const addressOfTask = ({ store, run }: ViewContext, id: number) => addressOf(store, "task", { id: String(id), run });
 const stateOf = ({ state }: Pick<RecentTask, "state">) => el("span", { class: `state ${state}` }, state);
 
-function cellsOf(store: string, recent: RecentTask): (Node | string)[] {
+function cellsOf(context: ViewContext, recent: RecentTask): (Node | string)[] {
   const { task, pid, endMs, durationMs, error, thrown, hasLog } = recent;
   return [
-    el("a", { href: addressOfTask(store, recent) }, task),
+    el("a", { href: addressOfTask(context, recent.id) }, task),
     stateOf(recent),
     endMs === null ? "–" : clockText(new Date(endMs)),
     durationMs === null ? "–" : durationText(durationMs),
@@ -32,7 +33,8 @@ function cellsOf(store: string, recent: RecentTask): (Node | string)[] {
 }
 
 /** The timeline and the list of recent tasks. `actions` are shown next to the timeline's controls. */
-export function recentTasks({ store, query, signal }: ViewContext, ...actions: HTMLElement[]): HTMLElement {
+export function recentTasks(context: ViewContext, ...actions: HTMLElement[]): HTMLElement {
+  const { store, query, signal } = context;
   let recent: RecentTasks = { tasks: [], failures: [] };
   let isPaused = false;
   let rowCount = FIRST_ROWS;
@@ -41,14 +43,14 @@ export function recentTasks({ store, query, signal }: ViewContext, ...actions: H
   const count = el("span", { class: "caption" });
 
   const drawTimeline = () => {
-    const onSelect = (task: RecentTask) => location.assign(addressOfTask(store, task));
+    const onSelect = (task: RecentTask) => location.assign(addressOfTask(context, task.id));
     const options = { spanMs: Number(span.value), spanText: SPANS[span.value]!, width: picture.clientWidth, onSelect };
     picture.replaceChildren(...timeline(recent.tasks, options));
   };
   const drawList = () => {
     const all = kind.value === "failed" ? recent.failures : recent.tasks;
     const matching = all.filter(({ task }) => task.includes(search.value));
-    const rows = matching.slice(0, rowCount).map(task => cellsOf(store, task));
+    const rows = matching.slice(0, rowCount).map(task => cellsOf(context, task));
     setRows(list, rows);
     more.hidden = rows.length === matching.length;
     count.textContent = rows.length === 0 ? "No such tasks." : `${rows.length} of ${countText(matching.length)}`;
@@ -93,6 +95,7 @@ export function recentTasks({ store, query, signal }: ViewContext, ...actions: H
     status,
     picture,
     el("h2", {}, "Recent tasks"),
+    caption("The calls of actors are listed if they fail or time out."),
     fields(labelled("State", kind), labelled("Name contains", search)),
     list,
     fields(more, count),
@@ -100,7 +103,7 @@ export function recentTasks({ store, query, signal }: ViewContext, ...actions: H
 }
 
 function detailsOf(details: TaskDetails): HTMLElement[] {
-  const { task, pid, attempts, endMs, durationMs, error, log, isLogTruncated } = details;
+  const { task, pid, attempts, endMs, durationMs, error, log, isLogTruncated, isActor } = details;
   const lines = log.map(({ printed, isError }) => el("span", isError ? { class: "failure" } : {}, printed));
   return [
     el("h2", { class: "name" }, task),
@@ -112,11 +115,11 @@ function detailsOf(details: TaskDetails): HTMLElement[] {
       Attempts: String(attempts),
     }),
     ...(error === null ? [] : [el("h2", {}, "Error"), el("pre", { class: "output failure" }, error.message)]),
-    ...(error?.stack ? [el("h2", {}, "Stack"), el("pre", { class: "output" }, error.stack)] : []),
+    ...(error?.stack ? [el("h2", {}, "Stack and causes"), el("pre", { class: "output" }, error.stack)] : []),
     el("h2", {}, "Log"),
     ...(isLogTruncated ? [caption("This is only the end. See the server's output for all.")] : []),
     log.length === 0
-      ? el("p", {}, "The task has not written to the console.")
+      ? el("p", {}, isActor ? "The output of actors is not recorded here." : "The task has not written to the console.")
       : el("pre", { class: "output" }, ...lines),
   ];
 }
@@ -125,9 +128,17 @@ export const task: View = {
   id: "task",
   title: "Task",
   parent: "tasks",
-  draw({ store, query, container, signal }) {
-    const path = storePath(store, `tasks/recent/${Number(query.get("id"))}`);
-    const status = el("div");
+  draw(context) {
+    const { store, run, query, container, signal } = context;
+    const id = Number(query.get("id"));
+    if ((query.get("run") ?? run) !== run) {
+      const text = `Task ${id} belonged to an earlier run of the server, so its record is gone. `;
+      container.append(el("p", {}, text, el("a", { href: addressOf(store, "tasks") }, "Show the current tasks")));
+      return;
+    }
+    history.replaceState(null, "", addressOfTask(context, id));
+    const path = storePath(store, `tasks/recent/${id}`);
+    const status = el("div", {}, el("p", {}, "Loading…"));
     const details = el("div");
     const finished = new AbortController();
     container.append(status, details);

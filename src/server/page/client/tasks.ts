@@ -69,7 +69,7 @@ export const tasks: View = {
     const saveStatus = el("div");
     const save = button("Save the trace", () => {
       saveStatus.replaceChildren();
-      download(store, signal).catch(error => signal.aborted || saveStatus.replaceChildren(failure(error)));
+      download(store, signal).catch(error => saveStatus.replaceChildren(failure(error)));
     });
     container.append(top, recentTasks(context, save, saveStatus), report);
     poll(POLL_MS, signal, top, async () => {

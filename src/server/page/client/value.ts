@@ -92,7 +92,7 @@ function nodeElement(store: string, node: PreviewNode, openLevels: number): HTML
   return inner;
 }
 
-function histogramElement({ low, high, counts, sample }: Histogram): HTMLElement {
+function histogramElement({ low, high, counts, sample, isSample }: Histogram): HTMLElement {
   const max = Math.max(...counts);
   const bars = counts.map(count => {
     const bar = el("i");
@@ -102,7 +102,7 @@ function histogramElement({ low, high, counts, sample }: Histogram): HTMLElement
   const at = counts.indexOf(max);
   const step = (high - low) / counts.length;
   const text = (value: number) => String(Number(value.toPrecision(4)));
-  const name = `Histogram from ${text(low)} to ${text(high)}; most values are from ${text(low + at * step)} to ${text(low + (at + 1) * step)}`;
+  const name = `Histogram ${isSample ? "of a sample " : ""}from ${text(low)} to ${text(high)}; most values are from ${text(low + at * step)} to ${text(low + (at + 1) * step)}`;
   return el(
     "figure",
     {},
@@ -111,7 +111,7 @@ function histogramElement({ low, high, counts, sample }: Histogram): HTMLElement
       "figcaption",
       {},
       el("span", {}, text(low)),
-      el("span", {}, `${countText(sample)} elements`),
+      el("span", {}, `${isSample ? "a random sample of " : ""}${countText(sample)} elements`),
       el("span", {}, text(high)),
     ),
   );

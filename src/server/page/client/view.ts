@@ -1,10 +1,13 @@
 export interface ViewContext {
   store: string;
+  /** Identifies the run of the server. */
+  run: string;
   query: URLSearchParams;
+  /** Leaves the document when `signal` aborts, so that late results change nothing. */
   container: HTMLElement;
   /** Whether the store belongs to a cluster. */
   isNode: boolean;
-  /** Aborted when the user navigates away. */
+  /** Aborted when the user navigates away or signs out, and when the server restarts. */
   signal: AbortSignal;
 }
 

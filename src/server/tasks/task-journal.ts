@@ -1,0 +1,130 @@
+import { Ring } from "../../base/arrays/ring.ts";
+import { unixMs } from "../../runtime/process/process.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
+import { withoutFingerprints } from "../../tasks/protocol/definitions.ts";
+import { type ErrorText, errorTextOf, type Failure } from "../../tasks/protocol/failure.ts";
+import type { Printed } from "../../tasks/protocol/messages.ts";
+import type { FinishedTask } from "../../tasks/protocol/trace.ts";
+import type { Journal } from "../../tasks/scheduler/task-history.ts";
+import type { Job } from "../../tasks/state-machine/job.ts";
+
+export const MAX_RECENT_TASKS = 1000;
+/** Failures are retained separately too, so that a stream of successful tasks doesn't push them out. */
+export const MAX_RECENT_FAILURES = 200;
+
+/** Limits on the console output retained per task. The oldest output is dropped first. */
+const MAX_LOG_LENGTH = 4096;
+const MAX_LOG_WRITES = 100;
+
+/** What is known about a recent task. */
+export interface TaskRecord {
+  /** Unique until the host restarts. */
+  readonly id: number;
+  readonly task: string;
+  state: "running" | "done" | "failed" | "cancelled";
+  /** The process of its last attempt, or 0 if it is unknown or the task never started. */
+  pid: number;
+  attempts: number;
+  /** Unix time in milliseconds; null while it runs. */
+  endMs: number | null;
+  /** Duration of its last attempt; null unless a worker lived to report it. */
+  durationMs: number | null;
+  error: ErrorText | null;
+  readonly log: Printed[];
+  isLogTruncated: boolean;
+  /** The output of an actor is not recorded. */
+  readonly isActor?: true;
+}
+
+/** Retains the outcomes, errors and console output of a server's recent tasks, in bounded memory. */
+export class TaskJournal implements Journal {
+  readonly #origin: number;
+  /** The unfinished jobs about which a worker has sent something. */
+  readonly #open = new Map<Job, TaskRecord>();
+  readonly #recent = new Ring<TaskRecord>(MAX_RECENT_TASKS);
+  readonly #failures = new Ring<TaskRecord>(MAX_RECENT_FAILURES);
+
+  /** `origin` is the host's start time in milliseconds since the Unix epoch. */
+  constructor(origin: number) {
+    this.#origin = origin;
+  }
+
+  /** Running tasks that have printed something, then finished tasks, most recent first. */
+  get tasks(): TaskRecord[] {
+    return [...this.#open.values(), ...this.#recent.toArray().reverse()];
+  }
+
+  /** Tasks that failed or timed out, most recent first. */
+  get failures(): TaskRecord[] {
+    return this.#failures.toArray().reverse();
+  }
+
+  onPrinted(job: Job, pid: number, { printed, isError }: Printed): void {
+    const record = this.#recordOf(job);
+    const { log } = record;
+    record.pid = pid;
+    record.attempts = job.attempt;
+    const isCut = printed.length > MAX_LOG_LENGTH;
+    // Copy the slice, which would otherwise retain the whole string.
+    log.push({ printed: isCut ? Buffer.from(printed.slice(-MAX_LOG_LENGTH)).toString() : printed, isError });
+    record.isLogTruncated ||= isCut;
+    let length = log.reduce((sum, each) => sum + each.printed.length, 0);
+    while (length > MAX_LOG_LENGTH || log.length > MAX_LOG_WRITES) {
+      length -= log.shift()!.printed.length;
+      record.isLogTruncated = true;
+    }
+  }
+
+  onRun(job: Job, { pid, start, duration }: FinishedTask, error: ErrorText | undefined): void {
+    const record = this.#recordOf(job);
+    record.pid = pid;
+    record.endMs = this.#origin + (start + duration) / 1000;
+    record.durationMs = duration / 1000;
+    record.error = error ?? null;
+  }
+
+  onEnd(job: Job, failure: Failure | undefined): void {
+    const record = this.#recordOf(job);
+    this.#open.delete(job);
+    record.state = job.state as TaskRecord["state"];
+    record.attempts = job.attempt;
+    record.endMs ??= unixMs();
+    if (failure !== undefined) {
+      record.pid ||= failure.data.pid;
+      record.error = errorTextOf(failure);
+    }
+    this.#recent.push(record);
+    if (job.state === "failed" || (job.state === "cancelled" && job.cancelReason !== "request"))
+      this.#failures.push(record);
+  }
+
+  onActorFailure(call: Pick<TaskRecord, "id" | "task" | "pid" | "durationMs" | "error">): void {
+    const { id, task, ...outcome } = call;
+    const record: TaskRecord = { ...newRecord(id, task), ...outcome, state: "failed", endMs: unixMs(), isActor: true };
+    this.#recent.push(record);
+    this.#failures.push(record);
+  }
+
+  forget(job: Job): void {
+    this.#open.delete(job);
+  }
+
+  #recordOf(job: Job): TaskRecord {
+    return getOrInsertComputed(this.#open, job, ({ number, call }) => newRecord(number, call.task));
+  }
+}
+
+function newRecord(id: number, task: string): TaskRecord {
+  return {
+    id,
+    task: withoutFingerprints(task),
+    state: "running",
+    pid: 0,
+    attempts: 1,
+    endMs: null,
+    durationMs: null,
+    error: null,
+    log: [],
+    isLogTruncated: false,
+  };
+}
