@@ -25,7 +25,7 @@ export type { StoreStats } from "./store/admin/stats.ts";
 export type { Usage } from "./store/admin/usage.ts";
 export { Current, type CurrentOptions, type ReadyCurrent } from "./store/follow/current.ts";
 export { Follower, type FollowOptions } from "./store/follow/follower.ts";
-export type { OpenOptions, PutOptions, SpillOptions } from "./store/options.ts";
+export type { OpenOptions, PublishOptions, PutOptions, SpillOptions } from "./store/options.ts";
 export { Lease } from "./store/read/lease.ts";
 export { Store } from "./store/store.ts";
 export type { StructureName } from "./store/structure-name.ts";

@@ -46,7 +46,7 @@ test("ls --cache lists the keys that have a value, in all namespaces", async () 
   expect(cache.stats().total).toEqual(before);
 });
 
-test("ls --cache streams all keys to a pipe, and limits a sorted listing", async () => {
+test("ls --cache streams all keys to a pipe, and limits a listing on a terminal", async () => {
   using cache = openCache();
   for (let i = 0; i < 2500; i++) cache.set(`key ${i}`, "x".repeat(i === 1700 ? 5000 : 1));
   const [all, largest, { shown }] = await Promise.all([
@@ -55,6 +55,7 @@ test("ls --cache streams all keys to a pipe, and limits a sorted listing", async
     onTerminal(["ls", "--cache", cache.name]),
   ]);
   expect([all.length, new Set(all.map(({ key }) => key)).size]).toEqual([2500, 2500]);
+  expect(await listed(cache, "--sort", "name")).toHaveLength(2500);
   expect(largest).toMatchObject([{ key: "key 1700" }]);
   expect(shown.match(/ key \d+/g)).toHaveLength(1000);
   expect(shown).toContain("only 1000 keys are shown");

@@ -36,13 +36,13 @@ describe("put --key", () => {
     expect([...store.peek<SharedMap>("map")!.keys()]).toEqual(["007", 7, 9007199254740993n]);
   });
 
-  test("warns of duplicate keys", async () => {
+  test("refuses duplicate keys, unless they are allowed", async () => {
     const store = freshStore();
-    const put = (input: string) => run(["put", "map", "--key", "k", "--replace", "--store", store.name], input);
-    expect(await put('{"k":"a","v":1}\n{"k":"b"}\n{"k":"a","v":2}\n')).toMatchObject({
-      code: 0,
-      err: 'plasmid: warning: 1 of 3 records has a duplicate key, such as "a" at line 3; the last record of each key is kept\n',
-    });
+    const input = '{"k":"a","v":1}\n{"k":"b"}\n{"k":"a","v":2}\n';
+    const put = (...flags: string[]) => run(["put", "map", "--key", "k", ...flags, "--store", store.name], input);
+    expect(await put()).toMatchObject({ code: 1, err: expect.stringMatching(/line 3: the key "a" .* line 1/) });
+    expect(await put("--key", "v")).toMatchObject({ code: 2, err: expect.stringContaining("--key k.v") });
+    expect(await put("--allow-duplicates")).toMatchObject({ code: 0, err: "" });
     expect(store.peek<SharedMap>("map")!.getIn("a", "v")).toBe(2);
   });
 
@@ -93,7 +93,7 @@ describe("put --key", () => {
       expect((await run([...put, "refused", file, ...flags.split(" ")])).code).toBe(2);
   });
 
-  test("takes the options for CSV, believes .tsv, and warns about a merge that loses types", async () => {
+  test("takes the options for CSV, believes .tsv, and refuses a merge that loses types", async () => {
     using folder = temporaryFolder("csv");
     const store = freshStore();
     const put = ["put", "--store", store.name];
@@ -148,7 +148,7 @@ test("empty input replaces nothing without --allow-empty", async () => {
   const store = freshStore();
   const put = (input: string | Uint8Array, ...options: string[]) =>
     run(["put", "live", "--replace", "--pin-name", "--store", store.name, ...options], input);
-  expect(await put("", "--key", "k")).toMatchObject({ code: 0, err: expect.stringContaining("has no records") });
+  expect(await put("", "--key", "k")).toMatchObject({ code: 0, err: "" });
   store.put("old", { name: "live", pin: true, replace: true });
   const refused = [put("", "--key", "k"), put(Bun.gzipSync("\ufeff \r\n"), "--as", "list"), put("\n", "--json-lines")];
   for (const result of await Promise.all(refused))
@@ -156,7 +156,9 @@ test("empty input replaces nothing without --allow-empty", async () => {
   expect(store.peek<string>("live")).toBe("old");
   expect((await put("", "--key", "k", "--allow-empty")).code).toBe(0);
   expect(store.peek<SharedMap>("live")!.size).toBe(0);
-  expect(await put("", "--text")).toMatchObject({ code: 0, err: expect.stringContaining("is empty") });
+  expect(await put("", "--text")).toMatchObject({ code: 1, err: expect.stringContaining("--allow-empty") });
+  expect(await put("")).toMatchObject({ code: 1, err: expect.stringContaining("--allow-empty") });
+  expect(await put("", "--text", "--allow-empty")).toMatchObject({ code: 0, err: "" });
   expect(store.peek<string>("live")).toBe("");
 });
 
@@ -182,7 +184,8 @@ describe("get", () => {
     expect(readFileSync(file, "utf8")).toBe('["a",{"id":18446744073709551616}]\n[1,[2]]\n[{"bigint":"1"},null]\n');
     await output(["put", "copy", file, "--as", "map", ...at]);
     expect([...store.peek<SharedMap>("copy")!]).toEqual(entries);
-    expect((await run(["get", "dates", "-o", file, ...at])).err).toContain("warning: line 2 has the closest JSON");
+    expect((await run(["get", "dates", "-o", file, ...at])).err).toContain("line 2 would read back changed");
+    await output(["get", "dates", "-o", file, "--json-lines", ...at]);
     await output(["put", "list", file, "--as", "list", ...at]);
     expect([...store.peek<SharedList>("list")!]).toEqual([
       ["a", 1],

@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
-import { existsSync, readFileSync } from "node:fs";
+import { chmodSync, existsSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { tableFromIPC } from "apache-arrow";
+import { SharedMap } from "../../src/collections/index.ts";
 import { fromArrow, loadArrow } from "../../src/formats/arrow.ts";
 import { fromNpy, Tensor, toNpy } from "../../src/tensor/index.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
@@ -70,9 +71,34 @@ test("get -o leaves the contents of files unchanged", async () => {
   ] as const)
     expect(await get(value, file, ...options)).toEqual({ code: 0, err: "", bytes: Buffer.from(value as string) });
   for (const file of ["v.feather", "v.json"]) {
-    const bytes = Buffer.from("other");
-    expect(await get(bytes, file)).toEqual({ code: 0, err: expect.stringContaining("do not look like"), bytes });
+    const err = expect.stringMatching(/do not look like .* add --raw/);
+    expect(await get(Buffer.from("other"), file)).toEqual({ code: 1, err, bytes: undefined });
   }
+}, 30_000);
+
+test("get -o writes JSON that loses data only if an option asks for JSON", async () => {
+  const get = getter();
+  for (const [value, file, option, text] of [
+    [{ a: Number.NaN }, "v.json", "--json", '{"a":null}\n'],
+    [SharedMap.from({ a: [Infinity] }), "v.json", "--json", '{"a":[null]}\n'],
+    [[1, undefined], "v.jsonl", "--json-lines", "1\nnull\n"],
+  ] as const) {
+    expect(await get(value, file)).toEqual({ code: 1, err: expect.stringContaining(option), bytes: undefined });
+    expect(await get(value, file, option)).toEqual({ code: 0, err: "", bytes: Buffer.from(text) });
+  }
+}, 30_000);
+
+test("get -o creates a private file, and keeps the mode of an existing one", async () => {
+  using folder = temporaryFolder("get");
+  const [store, file] = [freshStore(), join(folder.path, "secret")];
+  store.put("token", { name: "secret" });
+  const modeAfterGet = async () => {
+    await output(["get", "secret", "-o", file, "--store", store.name]);
+    return statSync(file).mode & 0o777;
+  };
+  expect(await modeAfterGet()).toBe(0o600);
+  chmodSync(file, 0o644);
+  expect(await modeAfterGet()).toBe(0o644);
 }, 30_000);
 
 test("get -o refuses to write a format that does not match the file extension", async () => {

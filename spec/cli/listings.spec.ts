@@ -3,9 +3,12 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { Cache } from "../../src/cache/index.ts";
+import { load, save } from "../../src/snapshot/index.ts";
 import { Counter } from "../../src/sync/index.ts";
 import { Tensor } from "../../src/tensor/index.ts";
+import { failEmails } from "../channel/failed-emails.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
+import { temporaryFolder } from "../support/program.ts";
 import { onTerminal } from "./on-terminal.ts";
 import { output, run } from "./plasmid.ts";
 
@@ -41,6 +44,29 @@ test("ls lists the names first and summarizes the rest, but prints every object 
 
   const piped = namesIn((await output(["ls", store.name])).trimEnd().split("\n"));
   expect([piped.length, piped[1]]).toEqual([objects + 1, expect.stringMatching(/^plasmid:/)]);
+});
+
+test("ls lists internal objects only with --all, and a user's objects of similar names always", async () => {
+  using folder = temporaryFolder("listings");
+  const [saved, store] = [freshStore(), freshStore()];
+  saved.put(1, { name: "snapshot of mine" });
+  new Counter(store, "plasmid load").add();
+  await save(saved, join(folder.path, "saved"));
+  await load(store, join(folder.path, "saved"), { once: true });
+  await failEmails(store, [1], new Error("no"));
+  const piped = async (...args: string[]) => (await output(args)).trimEnd().split("\n");
+  for (const list of [linesOf, piped]) {
+    const named = async (...flags: string[]) =>
+      namesIn(await list("ls", store.name, ...flags)).filter(name =>
+        /^(snapshot|counter|channel|failures) /.test(name),
+      );
+    const own = ["channel emails", "channel failed", "counter plasmid load", "snapshot of mine"];
+    expect((await named()).sort()).toEqual(own);
+    expect(await named("--all")).toEqual(
+      expect.arrayContaining([...own, "failures failed", expect.stringMatching(/^snapshot loaded/)]),
+    );
+  }
+  expect(await piped("ls", store.name, "--json", "--all")).toHaveLength(store.stats().objects);
 });
 
 test("top has column headings", async () => {

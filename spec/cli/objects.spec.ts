@@ -109,7 +109,7 @@ test("put replaces an object, pins it or creates a store only if the matching fl
   await output(["put", "x", file, "--store", name, "--create", "--pin"]);
   const taken = await run(["put", "x", file, "--store", name]);
   expect(taken).toMatchObject({ code: 1, err: expect.stringContaining("Use --replace") });
-  await output(["put", "x", file, "--store", name, "--replace"]);
+  await output(["put", "x", file, "--store", name, "--replace", "--no-pin"]);
   using store = Store.open(name, { directory, mustExist: true });
   expect(store.peek<Uint8Array>("x")).toEqual(bytes);
   expect([...store.objects()].map(({ name, pins }) => [name, pins])).toEqual([
@@ -209,8 +209,8 @@ test("text and JSON are read the same with any line endings, a byte order mark o
 test("ls, pin, touch, holders, stat and rm show and change the objects of a store", async () => {
   const store = freshStore();
   const at = ["--store", store.name];
-  const held = store.put([store.put(1)], { name: "held\u001b[31m\n" });
-  const big = store.put(new Uint8Array(50_000), { name: "big" });
+  const held = store.put([store.put(1)], { name: "held\u001b[31m\n", pin: false });
+  const big = store.put(new Uint8Array(50_000), { name: "big", pin: false });
   expect(await run(["pin", "big", "none", ...at])).toMatchObject({ code: 1, err: expect.stringContaining('"none"') });
   await output(["touch", "big", ...at]);
   const rows = (await output(["ls", store.name, "--json", "--sort", "size"]))

@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
-import { closeSync, openSync } from "node:fs";
+import { chmodSync, closeSync, openSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Entries } from "../../src/cache/entries.ts";
 import { Cache } from "../../src/cache/index.ts";
-import { loadCacheState, saveCacheState } from "../../src/snapshot/caches/saved-state.ts";
+import { loadCacheState, obstacleTo, saveCacheState } from "../../src/snapshot/caches/saved-state.ts";
 import { ByteWriter } from "../../src/snapshot/format/bytes.ts";
 import { saveStore } from "../../src/snapshot/objects/save-store.ts";
 import { openMessages } from "../../src/store/store.ts";
@@ -62,10 +62,39 @@ test.each(["16MiB", "4MiB"])("a cache keeps its deletions, tags and times when l
   expect([cache.has("tagged"), a.has(LONG_KEY), cache.has("timed")]).toEqual([false, false, true]);
 });
 
+test("deleted values stay deleted in a cache that exists: a file is converted, and a pipe is refused", async () => {
+  using saves = new Saves();
+  using cache = Cache.open("pages", saves.options);
+  using copy = Cache.open("copy", saves.options);
+  cache.set("deleted", 1, { tags: ["old"] });
+  cache.set("plain", 2);
+  cache.deleteByTag("old");
+  await saves.plasmid("save", "cache/pages", saves.file);
+  const piped = await run(["load", "-", "cache/copy", "--directory", saves.path], readFileSync(saves.file));
+  expect([piped.code, piped.err, copy.has("plain")]).toEqual([1, expect.stringContaining("already exists"), false]);
+  expect(await saves.plasmid("load", saves.file, "cache/copy")).toBe("");
+  expect([copy.get("deleted"), copy.get("plain")]).toEqual([undefined, 2]);
+});
+
+test("save writes a private file, also in place of a public one", async () => {
+  using saves = new Saves();
+  saves.open().close();
+  const modes = () =>
+    readdirSync(saves.path).flatMap(name =>
+      name.startsWith("pages.save") ? statSync(join(saves.path, name)).mode : [],
+    );
+  await saves.plasmid("save", "cache/pages", saves.file);
+  expect(modes()).toEqual([0o100600]);
+  writeFileSync(saves.file, "a file that has to be kept");
+  chmodSync(saves.file, 0o644);
+  await saves.plasmid("save", "cache/pages", saves.file);
+  expect(modes()).toEqual([0o100600, 0o100600]);
+});
+
 test.each([
-  ["the file has no record of deletions", true],
-  ["the cache already existed", false],
-])("load warns if %s, and later deletions work", async (warning, isOldFile) => {
+  ["a file of release 0.2", true],
+  ["into a cache that exists", false],
+])("after loading %s, later deletions work", async (_, isOldFile) => {
   using saves = new Saves();
   using cache = Cache.open("pages", saves.options);
   for (const tag of ["a", "b"]) cache.deleteByTag(tag);
@@ -79,7 +108,8 @@ test.each([
     await saves.plasmid("save", "cache/pages", saves.file);
     Cache.open("copy", saves.options).close();
   }
-  expect(await saves.plasmid("load", saves.file, "cache/copy")).toContain(warning);
+  const err = await saves.plasmid("load", saves.file, "cache/copy");
+  expect(err).toEqual(isOldFile ? expect.stringContaining("no record of deletions") : "");
 
   using copy = saves.open("copy");
   expect(copy.get("tagged")).toBe(1);
@@ -101,7 +131,7 @@ test("the time between save and load passes on the cache's clock, and unusable s
   for (const damage of [{ clock: NaN }, { invalidations: new Uint8Array(8) }, { expirations: new Uint8Array(8) }])
     expect(() => loadCacheState(to, { ...state, ...damage })).toThrow("is damaged");
   using tiny = openMessages("cache/tiny", { directory: saves.path, capacity: "1MiB" });
-  expect(loadCacheState(tiny, state)).toContain("too small");
-  expect(loadCacheState(to, { ...state, unixMs: state.unixMs - HOUR })).toBeUndefined();
+  expect(obstacleTo(tiny, state)).toContain("too small");
+  loadCacheState(to, { ...state, unixMs: state.unixMs - HOUR });
   expect(saveCacheState(to)!.clock - state.clock).toBeWithin(0.9 * HOUR, 1.1 * HOUR);
 });

@@ -74,7 +74,7 @@ test("fsck reports damage and repairs it", async () => {
     err: "",
   });
   // The superblock keeps a count of evictable objects. The test finds it by its value, which is unique after these puts.
-  for (let i = 0; i < 77; i++) store.put(i, { name: `cache/${i}` });
+  for (let i = 0; i < 77; i++) store.put(i, { name: `cache/${i}`, pin: false });
   await collected(() => store.stats().evictable === 77);
   expect(store.stats().evictable).toBe(77);
   damageCount(directory, store, 77);

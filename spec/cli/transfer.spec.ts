@@ -70,7 +70,7 @@ test.skipIf(node !== undefined)("a command started with nohup ignores SIGHUP", a
 
 test("cp of a ref gives the copy the object's name", async () => {
   const [from, to] = [freshStore(), freshStore()];
-  const refs = [from.put("with", { name: "named" }), from.put("without")];
+  const refs = [from.put("with", { name: "named" }), from.put("without", { pin: true })];
   const copied = await output(["cp", ...refs.map(String), "--store", from.name, "--to", to.name, "--pin", "--json"]);
   expect([to.peek("named"), [...to.objects()].map(({ name }) => name)]).toEqual(["with", ["named", undefined]]);
   expect(to.peek(to.parse(JSON.parse(copied.split("\n")[1]!).ref))).toBe("without");

@@ -49,5 +49,6 @@ function printVersion(asJson: boolean): void {
   }
   // Scripts compare the whole of stdout with a version number, so the rest goes to stderr.
   print(VERSION_INFO.version);
-  writeError(`store layout ${VERSION_INFO.layout}, message format ${VERSION_INFO.messageFormat}\n`);
+  const { layout, sharing, messageFormat } = VERSION_INFO;
+  writeError(`store layout ${layout}, sharing number ${sharing}, message format ${messageFormat}\n`);
 }

@@ -34,8 +34,7 @@ async function list(options: Options): Promise<void> {
     for (const actor of found) printJson(actor);
     return;
   }
-  // A 0.3 server does not send the actor's ID, and one before 0.6 no state.
-  const rows = found.map(({ id = "–", type, name, pid, calls, restarts, isOutdated, node, state, note }) => [
+  const rows = found.map(({ id, type, name, pid, calls, restarts, isOutdated, node, state, note }) => [
     type,
     name === undefined ? "–" : name,
     pid === 0 ? "–" : String(pid),
@@ -43,7 +42,7 @@ async function list(options: Options): Promise<void> {
     String(restarts),
     id,
     (state === "waiting" ? undefined : (node ?? here)) ?? "–",
-    state ?? (pid === 0 ? "waiting" : "–"),
+    state,
     [note, isOutdated && "outdated code"].filter(Boolean).join("; "),
   ]);
   print(printableTable(["ACTOR", "NAME", "PROCESS", "CALLS", "RESTARTS", "ID", "NODE", "STATE", "NOTE"], rows));

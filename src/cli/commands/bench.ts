@@ -82,8 +82,8 @@ async function wakeLatency(store: Store, directory: string | undefined): Promise
   using other = spawn(process.execPath, [...script, ...args], { env, stdio: ["ignore", "ignore", "inherit"] });
   const exited = once(other, "exit");
   const ask = async (i: number) => {
-    store.put(i, { name: `ask/${i}` });
-    await store.get(`answer/${i}`, { timeoutMs: 10_000 });
+    store.put(i, { name: `ask/${i}`, pin: false });
+    await store.get(`answer/${i}`, { timeout: 10_000 });
   };
   await ask(0);
   const start = now();
@@ -97,8 +97,8 @@ async function wakeLatency(store: Store, directory: string | undefined): Promise
 
 async function answer(name: string, { directory }: Options): Promise<void> {
   using store = Store.open(name, { directory, mustExist: true });
-  for (let i = 0; (await store.get(`ask/${i}`, { timeoutMs: 10_000 })) !== "end"; i++)
-    store.put(i, { name: `answer/${i}` });
+  for (let i = 0; (await store.get(`ask/${i}`, { timeout: 10_000 })) !== "end"; i++)
+    store.put(i, { name: `answer/${i}`, pin: false });
 }
 
 function timeText(ns: number): string {

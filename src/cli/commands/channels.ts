@@ -15,7 +15,7 @@ import { count, Failure, UsageError } from "../shared/command.ts";
 import { withDecoded } from "../shared/decode.ts";
 import { explainEmpty, heading, jsonText, print, printJson } from "../shared/output.ts";
 import { readableLine } from "../shared/readable.ts";
-import { AS_IS, type StoreOptions, storeCommand, storeNameOf } from "../shared/store-options.ts";
+import { type StoreOptions, storeCommand, storeNameOf } from "../shared/store-options.ts";
 import { counted, formatAge } from "../shared/text.ts";
 
 interface Options extends StoreOptions {
@@ -73,7 +73,8 @@ export const channels = storeCommand("channels", {
     // A lone argument equal to PLASMID_STORE names the store, as it would if the variable were not set.
     const name = isStoreNamed && (options.store !== undefined || first !== storeName) ? first : second;
     checkOptions(name, options);
-    using store = openMessages(storeName, { directory: options.directory, ...AS_IS });
+    const convert = Boolean(options.requeue || options.purge);
+    using store = openMessages(storeName, { directory: options.directory, mustExist: true, convert });
     if (name === undefined) return list(store, options);
     if (!options.requeue && !options.purge) return await show(store, name, options);
     using channel = openExistingChannel(store, name);

@@ -21,6 +21,7 @@ const LOG_INTERVAL_MS = 2000;
 interface Options extends ClusterOptions {
   timeout?: number;
   cancel?: true;
+  force?: true;
 }
 
 export const drain = clusterCommand("drain", {
@@ -29,12 +30,13 @@ export const drain = clusterCommand("drain", {
   about:
     "Stops the local node from taking tasks, waits for the running ones, moves the actors that other nodes have placed here if they have restarts left and another node has room, and hands the objects that are pinned, " +
     "published or needed elsewhere over to the other nodes. Exits with 0 once that is done, and with 1 if the other " +
-    "nodes cannot take the objects. It lists what cannot move and will end with the node: other actors, channels, " +
-    "counters, and objects with only a local name. After a timeout or Ctrl-C the server continues: run the command " +
+    "nodes cannot take the objects. It also exits with 1, but leaves the node drained, if something cannot move and would end with the node: other actors, channels, " +
+    "counters, or objects with only a local name. After a timeout or Ctrl-C the server continues: run the command " +
     "again to wait for it, or with --cancel.",
   examples: ["plasmid drain && systemctl poweroff", "plasmid drain --timeout 10m --json", "plasmid drain --cancel"],
 })
   .option("--timeout <TIME>", "maximum time to wait, such as 30s or 2m (default: no limit)", time("--timeout"))
+  .option("--force", "exit with 0 even if something would end with the node")
   .option("--cancel", "put the node back into service")
   .action(async (options: Options) => {
     const server = serverOf(options);
@@ -50,7 +52,12 @@ export const drain = clusterCommand("drain", {
     if (status.state === "active") throw new Failure("the drain was cancelled, or the server was restarted");
     if (status.state === "draining")
       throw new Failure(`timed out: ${describe(status)}. The server continues; stop it with plasmid drain --cancel`);
-    if (!options.json) print(`${describe(status)}. ${verdictOf(status)}`);
+    const losses = lossesOf(status);
+    if (!options.json) print(`${describe(status)}. ${verdictOf(losses)}`);
+    if (losses.length > 0 && !options.force)
+      throw new Failure(
+        "switching this node off would lose what cannot move. Pass --force to accept that, or --cancel to put the node back into service",
+      );
   });
 
 /** Starts the drain, and shows its progress until it ends or the deadline passes. */
@@ -85,15 +92,17 @@ function describe(status: DrainStatus): string {
   ].join(", ");
 }
 
-// A 0.3 server does not report `actors` or `localStructures`.
-function verdictOf({ actors, localObjects, localStructures = 0 }: Partial<DrainStatus>): string {
-  const losses = [
-    ...(actors?.map(describeActor) ?? ["any actors, channels and counters, which this server is too old to report"]),
+function lossesOf({ actors, localObjects, localStructures }: DrainStatus): string[] {
+  return [
+    ...actors.map(describeActor),
     ...(localObjects ? [`${counted(localObjects, "object")} with only a local name`] : []),
     ...(localStructures > 0
       ? [localStructures === 1 ? "1 channel or counter" : `${localStructures} channels or counters`]
       : []),
   ];
+}
+
+function verdictOf(losses: readonly string[]): string {
   if (losses.length === 0) return "It is safe to switch this node off.";
   return ["These cannot move, and will end when this node is switched off:", ...losses.map(printable)].join("\n  ");
 }

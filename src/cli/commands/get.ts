@@ -5,7 +5,7 @@ import { isTable, toArrow } from "../../formats/arrow.ts";
 import { isCollection } from "../../formats/collections.ts";
 import { DATA_FORMATS, type DataFormat } from "../../formats/data-formats.ts";
 import { entryAt } from "../../formats/entry.ts";
-import { collectionJson, collectionLines, type JsonOptions, toJson } from "../../formats/to-json.ts";
+import { collectionJson, collectionLines, JsonLossError, type JsonOptions, toJson } from "../../formats/to-json.ts";
 import { writeJson } from "../../formats/write-json.ts";
 import { isRefText, ObjectRef } from "../../object/ref.ts";
 import { inspectorOf, refsOf, structuresOf } from "../../store/access.ts";
@@ -25,19 +25,20 @@ import {
 import { collect, command, count, DIRECTORY_OPTION, Failure, formatOption, STORE_OPTION } from "../shared/command.ts";
 import { withDecoded } from "../shared/decode.ts";
 import { extensionOf, type FileFormat, formatOfFile, plainBytes } from "../shared/file-extensions.ts";
-import { writingFile } from "../shared/files.ts";
+import { optionOf, writingFile } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
-import { print, report } from "../shared/output.ts";
+import { print } from "../shared/output.ts";
 import { showProgress } from "../shared/progress.ts";
 import { readable } from "../shared/readable.ts";
 import { openEncoded, type StoreOptions } from "../shared/store-options.ts";
 
 const KINDS = {
   json: "as JSON; arrays, tensors, tables, Maps, Sets and dates become their closest JSON equivalent",
+  jsonLines: "as JSON Lines, with the same equivalents",
   raw: "the bytes of an array, or a string unchanged",
   npy: "an array or Tensor as a NumPy .npy file",
   arrow: "a table as an Arrow IPC stream",
-  encoded: "the output of encode() in format 1; works for any value",
+  encoded: "the output of encode(); works for any value",
 } as const;
 type Kind = keyof typeof KINDS;
 
@@ -63,6 +64,7 @@ export const get = command("get", {
     "NAME can also be a counter or a channel. If an object has the same name, write it as `plasmid ls` does: " +
     "`counter served`. " +
     "A .jsonl file has a line for each element, or for each [key, value] pair of a map, and put --as reads it back. " +
+    "Without --json or --json-lines, a value is refused if JSON would lose a part of it. A new file has mode 0600. " +
     "A terminal shows only the beginning of a long array; --json prints all of it.",
   examples: [
     "plasmid get config --store main",
@@ -88,7 +90,7 @@ export const get = command("get", {
   )
   .option("-o, --output <FILE>", "write to this file")
   .option("--depth <N>", "depth of the printed tree", count("--depth"), 8);
-for (const [kind, about] of Object.entries(KINDS)) get.option(`--${kind}`, about);
+for (const [kind, about] of Object.entries(KINDS)) get.option(optionOf(kind as Kind), about);
 get.action(async (name: string, options: Options) => {
   const kind = formatOption(KINDS, options);
   using store = openEncoded(withCacheStore(options));
@@ -101,7 +103,7 @@ get.action(async (name: string, options: Options) => {
       print(kind === "json" ? nearestJson(value, { indent: 2 }) : readable(value, options.depth));
       return;
     }
-    if (options.output === undefined && process.stdout.isTTY)
+    if (options.output === undefined && process.stdout.isTTY && kind !== "jsonLines")
       throw new Failure(`--${kind} cannot be printed on a terminal: write it to a file with -o, or to a pipe`);
     const bytes = await bytesOf(value, kind, options.output ?? "");
     const [pieces, of] = bytes instanceof Uint8Array ? [[bytes], bytes.length] : [bytes, undefined];
@@ -201,19 +203,10 @@ function* streamedJson(texts: Iterable<string>, end = "\n"): Generator<Uint8Arra
   yield Buffer.from(printableLines(batch + end));
 }
 
-function* streamedLines(collection: Parameters<typeof collectionLines>[0]): Generator<Uint8Array> {
-  let [count, first] = [0, 0];
-  const lines = collectionLines(collection, index => {
-    if (count++ === 0) first = index + 1;
-  });
-  yield* streamedJson(lines, "");
-  if (count === 0) return;
-  const which = count === 1 ? `line ${first} has` : `line ${first} and ${count - 1} more have`;
-  report(`warning: ${which} the closest JSON for a value that JSON lacks, such as a Date: --encoded keeps it exactly`);
-}
-
 function jsonFailure(error: unknown): Error {
-  return error instanceof DecodeError ? error : new Failure(`${(error as Error).message}: use --encoded`);
+  if (error instanceof DecodeError) return error;
+  const closest = error instanceof JsonLossError ? ", or --json or --json-lines for its closest equivalent" : "";
+  return new Failure(`${(error as Error).message}: use --encoded${closest}`);
 }
 
 type Output = Uint8Array | Generator<Uint8Array>;
@@ -223,11 +216,12 @@ function bytesOf(value: unknown, option: Kind | undefined, file: string): Output
   // For a .feather file, write Arrow's file format, because Feather readers do not accept the stream format.
   const isFeather = option === "arrow" && extensionOf(file) === ".feather";
   const kind: Kind | FileFormat | undefined = isFeather ? "arrowFile" : (option ?? formatOfFile(file, value));
+  const isLossless = option === undefined;
   if (kind === "jsonLines" && (isCollection(value) || value instanceof Map || value instanceof Set))
-    return streamedLines(value);
+    return streamedJson(collectionLines(value, isLossless), "");
   if (kind === "json" || kind === "jsonLines") {
-    if (isCollection(value)) return streamedJson(collectionJson(value));
-    const text = nearestJson(value, { lines: kind === "jsonLines" });
+    if (isCollection(value)) return streamedJson(collectionJson(value, { isLossless }));
+    const text = nearestJson(value, { lines: kind === "jsonLines", isLossless });
     return Buffer.from(text === "" ? "" : `${text}\n`);
   }
   if (kind === "arrowFile" && isTable(value)) return toArrow(value, "file");

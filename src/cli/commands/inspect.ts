@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { isPlainObject } from "../../base/arguments.ts";
 import { printable } from "../../base/text/printable.ts";
+import { warn } from "../../base/warnings.ts";
 import { grouped, treeLines } from "../../codec/inspect/print-tree.ts";
 import { type MessageTree, readTree } from "../../codec/inspect/tree.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
@@ -14,7 +15,7 @@ import { ByteReader } from "../../snapshot/format/bytes.ts";
 import { command, count, Failure } from "../shared/command.ts";
 import { decodeObject, mentionsModule } from "../shared/decode.ts";
 import { limitMemory, MAX_EXPANSION_OPTION, useCommandFor } from "../shared/files.ts";
-import { jsonText, print, report } from "../shared/output.ts";
+import { jsonText, print } from "../shared/output.ts";
 import { readableLine } from "../shared/readable.ts";
 
 interface Options {
@@ -84,7 +85,7 @@ async function collectionsOf(inband: Uint8Array, depth: number, items: number): 
   } catch (error) {
     // The tree is still of use, for example if the message contains code or has its buffers elsewhere.
     if (!(error instanceof DecodeError)) throw error;
-    report(`warning: the entries of collections cannot be shown: ${error.message}`);
+    warn("PLASMID_ENTRIES_NOT_SHOWN", `The entries of collections cannot be shown: ${error.message}`);
   }
   return summarizeCollections(value, depth, items);
 }

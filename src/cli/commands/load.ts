@@ -4,7 +4,7 @@ import { printable } from "../../base/text/printable.ts";
 import { cacheNameOf } from "../../cache/entries.ts";
 import { explainFormat } from "../../formats/file-formats.ts";
 import { ObjectRef } from "../../object/ref.ts";
-import { loadCacheState } from "../../snapshot/caches/saved-state.ts";
+import { loadCacheState, obstacleTo } from "../../snapshot/caches/saved-state.ts";
 import { SnapshotFile } from "../../snapshot/file.ts";
 import type { StoreHeader } from "../../snapshot/format/save-format.ts";
 import { type LoadResult, type LoadSettings, loadFile, loadRecords } from "../../snapshot/load.ts";
@@ -15,9 +15,9 @@ import { openMessages, Store } from "../../store/store.ts";
 import { collect, command, DIRECTORY_OPTION, Failure, JSON_OPTION, UsageError } from "../shared/command.ts";
 import { limitMemory, MAX_EXPANSION_OPTION, readingFile, useCommandFor } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
-import { print, printJson, report } from "../shared/output.ts";
+import { print, printJson } from "../shared/output.ts";
 import { showSnapshotProgress } from "../shared/progress.ts";
-import { AS_IS, type StoreOptions } from "../shared/store-options.ts";
+import type { StoreOptions } from "../shared/store-options.ts";
 import { contentsText } from "../shared/text.ts";
 
 interface Options extends StoreOptions {
@@ -103,16 +103,28 @@ async function loadRegularFile(path: string, options: Options, signal: AbortSign
       throw new NameTakenError("the name is taken", { store: name, object: JSON.stringify(taken) });
   };
   const { cacheState } = await file.verify(() => {}, checkName);
-  const load = (store: Store, settings: LoadSettings) => loadFile(store, path, { ...settings, opened: file });
-  return await loadOrUndo(header, options, signal, load, () => cacheState);
+  return await loadOrUndo(header, options, signal, async (store, settings) => {
+    const isCache = cacheNameOf(store.name) !== undefined;
+    // A cache that cannot take over the saved tables gets converted entries, as from the API.
+    const isVerbatim = !isCache || obstacleTo(store, cacheState) === undefined;
+    const result = await loadFile(store, path, { ...settings, isVerbatim, opened: file });
+    if (isCache && isVerbatim) finishCache(store, cacheState);
+    return result;
+  });
 }
 
 function loadPipe(path: string, options: Options, signal: AbortSignal): Promise<Loaded> {
   return readingFile(path, async reader => {
     reader.onRead = limitMemory(path, options.maxExpansion).count;
     const saved = await SavedStore.open(reader, explain);
-    const load = (store: Store, settings: LoadSettings) => loadRecords(store, saved, 0, settings);
-    return await loadOrUndo(saved.header, options, signal, load, () => saved.cacheState);
+    return await loadOrUndo(saved.header, options, signal, async (store, settings) => {
+      const isCache = cacheNameOf(store.name) !== undefined;
+      // The state comes last, so the entries cannot be converted.
+      if (isCache) checkCache(store, undefined);
+      const result = await loadRecords(store, saved, 0, { ...settings, isVerbatim: true });
+      if (isCache) finishCache(store, saved.cacheState);
+      return result;
+    });
   });
 }
 
@@ -122,7 +134,6 @@ async function loadOrUndo(
   options: Options,
   signal: AbortSignal,
   load: (store: Store, settings: LoadSettings) => Promise<LoadResult>,
-  cacheState: () => unknown,
 ): Promise<Loaded> {
   const { store: name = header.store, directory, replace } = options;
   const existing = openExisting(name, options);
@@ -139,8 +150,7 @@ async function loadOrUndo(
   signal.addEventListener("abort", undo);
   using progress = showSnapshotProgress(`loading ${store.name}`);
   try {
-    const result = await load(store, { isVerbatim: true, replace, signal, onObject, onProgress: progress.update });
-    if (cacheNameOf(store.name) !== undefined) finishCache(store, cacheState());
+    const result = await load(store, { replace, signal, onObject, onProgress: progress.update });
     store.close();
     return { store: store.name, ...result };
   } catch (error) {
@@ -149,12 +159,15 @@ async function loadOrUndo(
   }
 }
 
-function finishCache(store: Store, cacheState: unknown): void {
-  const obstacle = loadCacheState(store, cacheState);
+function checkCache(store: Store, cacheState: unknown): void {
+  const obstacle = obstacleTo(store, cacheState);
   if (obstacle !== undefined)
-    report(
-      `${obstacle}, so deleted or expired values may be back, and may ignore their tags. Call clear() if that matters`,
-    );
+    throw new Failure(`${obstacle}, so deleted values would be back: load a regular file, which is converted then`);
+}
+
+function finishCache(store: Store, cacheState: unknown): void {
+  checkCache(store, cacheState);
+  loadCacheState(store, cacheState);
 }
 
 /** The saved settings are only defaults, so that a service can still pass its own. */
@@ -166,7 +179,7 @@ function create(name: string, header: StoreHeader, { directory, capacity, spill 
 /** Opens the store if it exists. It adopts --capacity and --spill, unless a process has stated other values. */
 function openExisting(name: string, { directory, capacity, spill }: Options): Store | undefined {
   try {
-    return openMessages(name, { directory, capacity, spill, ...AS_IS });
+    return openMessages(name, { directory, capacity, spill, mustExist: true });
   } catch (error) {
     if (error instanceof SpillOptionsError && spill !== undefined) return openExisting(name, { directory, capacity });
     if (error instanceof CapacityError && capacity !== undefined) return openExisting(name, { directory, spill });

@@ -5,7 +5,8 @@ import { parseEntryName } from "../../cache/names.ts";
 import { ScanFlag } from "../../native/code.ts";
 import { ObjectRow } from "../../native/layout.ts";
 import { inspectorOf } from "../../store/access.ts";
-import { type ObjectInfo, objectJsonOf, patternsOf, type Scan } from "../../store/admin/object-info.ts";
+import { isInternal } from "../../store/admin/internal-objects.ts";
+import { type ObjectInfo, patternsOf, type Scan } from "../../store/admin/object-info.ts";
 import { Store } from "../../store/store.ts";
 import { type CacheOptions, isAboutKeys, NAMESPACE_OPTION, withCacheStore } from "../shared/cache-key.ts";
 import { count, UsageError } from "../shared/command.ts";
@@ -43,9 +44,10 @@ export const ls = storeCommand("ls", {
   summary: "list stores, the objects of a store, or the keys of a cache",
   about:
     "Lists the objects in a store, or all stores if none is named. HELD is the number of processes with views " +
-    "of the object or refs to it. An object with no pins or holders is evicted when the store needs space. " +
+    "of the object or refs to it. PINS includes the pin of a name. An object with no pins or holders may be evicted. " +
     "On a terminal, lists the named objects in alphabetical order, with a cache's entries under their keys, and " +
-    "summarizes the others. The SIZE of a named version of a collection includes the unnamed parts that it shares. " +
+    "summarizes the others. Plasmid's own bookkeeping, such as the marks of snapshots, is listed only with --all. " +
+    "The SIZE of a named version of a collection includes the unnamed parts that it shares. " +
     "With --cache, lists the keys that have a fresh or stale value, in all namespaces, and the time until each " +
     "expires. That reads their values, which counts as a use for eviction, but not as a hit.",
   examples: [
@@ -57,12 +59,12 @@ export const ls = storeCommand("ls", {
 })
   .argument("[store]")
   .option("--stores", "list the stores, even if PLASMID_STORE is set")
-  .option("--all", "on a terminal, also list each object that has no name")
+  .option("--all", "also list internal objects, and on a terminal each object that has no name")
   .option("--prefix <TEXT>", "list only the names or keys that start with TEXT")
   .option("--sort <KEY>", "name, size (largest first) or age (oldest first)")
   .option("--cache <NAME>", "list the keys of this cache")
   .option(...NAMESPACE_OPTION)
-  .option("--limit <N>", "list at most N keys (default: 1000 on a terminal or with --sort, else all)", count("--limit"))
+  .option("--limit <N>", "list at most N keys (default: 1000 on a terminal, else all)", count("--limit"))
   .action(async (name: string | undefined, options: Options) => {
     const store = name ?? options.store ?? process.env.PLASMID_STORE;
     if (options.sort !== undefined && !Object.hasOwn(ORDERS, options.sort))
@@ -109,7 +111,7 @@ function listObjects(options: Options): void {
 }
 
 /** Yields the objects of a scan, with `partBytes` set on named objects and `partOf` on their parts. */
-function* listed(store: Store, scan: Scan): Generator<Listed> {
+function* listed(store: Store, scan: Scan, hasInternal = false): Generator<Listed> {
   const inspector = inspectorOf(store);
   const additions = new Map<string, Pick<Listed, "partBytes" | "partOf">>();
   for (const rows of inspector.pages(scan)) {
@@ -121,17 +123,18 @@ function* listed(store: Store, scan: Scan): Generator<Listed> {
       if (parts.length > 0) additions.set(info.ref, { partBytes: parts.reduce((sum, { bytes }) => sum + bytes, 0) });
     }
   }
-  for (const info of inspector.objects(scan)) yield Object.assign(info, additions.get(info.ref));
+  for (const info of inspector.objects(scan))
+    if (hasInternal || !isInternal(info)) yield Object.assign(info, additions.get(info.ref));
 }
 
-function* objectLines(store: Store, { prefix = "", sort, json }: Options): Generator<string> {
+function* objectLines(store: Store, { prefix = "", sort, json, all }: Options): Generator<string> {
   const matches = ({ name = "" }: ObjectInfo) => name.startsWith(prefix);
-  const found = listed(store, { patterns: patternsOf(prefix) }).filter(matches);
+  const found = listed(store, { patterns: patternsOf(prefix) }, all).filter(matches);
   const objects = sort === undefined ? found : [...found].sort(ORDERS[sort]);
   let isFirst = true;
   for (const info of objects) {
     if (json) {
-      const { mine: _, site: __, ...shown } = objectJsonOf(info);
+      const { thisProcess: _, site: __, ...shown } = info;
       yield jsonText(shown);
       continue;
     }
@@ -148,7 +151,7 @@ function* terminalLines(store: Store, { prefix = "", sort, all }: Options): Gene
   const unnamed: ObjectInfo[] = [];
   const rest = { count: 0, bytes: 0 };
   // In an entry's name, the key follows its namespaces.
-  for (const info of listed(store, { patterns: patternsOf(prefix), flags: isCache ? ScanFlag.ANYWHERE : 0 })) {
+  for (const info of listed(store, { patterns: patternsOf(prefix), flags: isCache ? ScanFlag.ANYWHERE : 0 }, all)) {
     const { name = "", structure, bytes } = info;
     const key = isCache ? entryLabel(name) : undefined;
     if (!name.startsWith(prefix) && !key?.startsWith(prefix)) continue;

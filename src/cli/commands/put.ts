@@ -15,7 +15,7 @@ import {
   readAll,
 } from "../../formats/chunks.ts";
 import { DATA_FORMATS } from "../../formats/data-formats.ts";
-import { explainFormat, reasonOf } from "../../formats/file-formats.ts";
+import { explainFormat, mayBeValid, reasonOf } from "../../formats/file-formats.ts";
 import { MAX_JSON_DEPTH, MAX_JSON_DIGITS } from "../../formats/json-parser.ts";
 import { RecordError } from "../../formats/json-records.ts";
 import { parseJsonLines } from "../../formats/parse-json.ts";
@@ -27,12 +27,19 @@ import type { PutOptions } from "../../store/options.ts";
 import { Store } from "../../store/store.ts";
 import { MAX_VIEW_BYTES } from "../../store/write/drafts.ts";
 import { type CollectionFlags, collectionRequestOf } from "../shared/collection-request.ts";
-import { collect, command, DIRECTORY_OPTION, Failure, formatOption, STORE_OPTION } from "../shared/command.ts";
+import {
+  collect,
+  command,
+  DIRECTORY_OPTION,
+  Failure,
+  formatOption,
+  STORE_OPTION,
+  UsageError,
+} from "../shared/command.ts";
 import { inputName, limitMemory, MAX_EXPANSION_OPTION, optionOf, readingFile, useCommandFor } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
-import { report } from "../shared/output.ts";
 import { showProgress } from "../shared/progress.ts";
-import { openStore, type StoreOptions, storeNameOf, updateName } from "../shared/store-options.ts";
+import { openToChange, type StoreOptions, storeNameOf, updateName } from "../shared/store-options.ts";
 
 const KINDS = {
   json: "the file is JSON: put its value",
@@ -51,7 +58,7 @@ const CLASS_REFUSAL = "if you trust the file, add --allow-classes";
 interface Options extends Omit<StoreOptions, "json">, Partial<Record<Kind, true>>, CollectionFlags {
   allowEmpty?: true;
   allowClasses?: true;
-  pin?: true;
+  pin?: boolean;
   pinName?: true;
   create?: true;
   maxExpansion?: number;
@@ -62,19 +69,18 @@ export const put = command("put", {
   summary: "put a file or standard input into a store",
   about:
     "Stores the bytes of a file, or the value it contains, under a name. Without FILE, or with -, reads " +
-    "standard input. Text and JSON may have a byte-order mark, UTF-16 encoding or Windows line endings. Without " +
-    "--pin, the object may be evicted when the store needs space, and is evicted immediately if it is larger " +
-    `than the store. JSON may be nested ${MAX_JSON_DEPTH} levels deep. Integers beyond 2^53 - 1 become BigInts of ` +
+    "standard input. Text and JSON may have a byte-order mark, UTF-16 encoding or Windows line endings. The " +
+    `object stays until it is removed or replaced. JSON may be nested ${MAX_JSON_DEPTH} levels deep. Integers beyond 2^53 - 1 become BigInts of ` +
     `up to ${MAX_JSON_DIGITS} digits. A value or collection may be compressed with gzip. For other formats, such as ` +
     "Parquet, the error message suggests a conversion command. With --key or --as, the input is JSON Lines, " +
     "concatenated JSON values, a JSON array, CSV or an Arrow table, and its records are streamed into a collection. With " +
-    "--key, each record needs a string, a number or an array of those in the field; of records with the same key, " +
-    "the last is kept. If no field has exactly that name, a.b means the field b of a. Input without a single JSON " +
-    "value, as from a program that failed, replaces nothing. With --merge, the records are set in the existing map " +
-    "or set, all at once. Only the changes are written, and the name keeps its pin.",
+    "--key, each record needs a string, a number or an array of those in the field, which no other record has. " +
+    "If no field has exactly that name, a.b means the field b of a. Input that can be read in two ways is refused, " +
+    "with the options that settle it. Empty input, as from a program that failed, replaces nothing. With --merge, " +
+    "the records are set in the existing map or set, all at once. Only the changes are written.",
   examples: [
-    "plasmid put photo photo.jpg --store main --create --pin",
-    "plasmid put catalog products.jsonl --key sku --store main --replace --pin-name",
+    "plasmid put photo photo.jpg --store main --create",
+    "plasmid put catalog products.jsonl --key sku --store main --replace",
     "plasmid put catalog changes.jsonl --key sku --merge --store main",
     "plasmid put prices prices.csv --key sku --columns price:number,active:boolean --store main",
     "plasmid put titles titles.tsv --key tconst --no-quotes --null '\\N' --store main",
@@ -101,20 +107,23 @@ put
   .option("--no-header", "the CSV has no header: --columns lists all names, as in date,payee,amount:number")
   .option("--delimiter <CHARACTER>", "the character between CSV cells, or the word tab (default: detected)")
   .option("--encoding <NAME>", "the encoding of CSV or lines, such as windows-1252 (default: UTF-8)")
-  .option("--quotes", "quotes enclose CSV cells, which is the default: don't warn about them in TSV")
+  .option("--quotes", "quotes enclose CSV cells, even where they could be text, as in TSV")
   .option("--no-quotes", "quotes in CSV are ordinary text")
   .option("--null <TEXT>", "store CSV cells with this text as null, such as NA; may be repeated", collect)
   .option("--ragged", "accept CSV rows with fewer or more cells than the header")
+  .option("--allow-duplicates", "of different records with the same key, keep the last")
   .option("--sorted", "order the map or set by key, for range and prefix queries")
   .option("--merge", "with --key or --as: keep the other entries of the name's map or set, if it has one")
   .option("--replace", "rebind the name if it is already taken")
   .option("--allow-empty", "with --replace: rebind the name even if the input is empty")
   .option("--allow-classes", "with --encoded: accept the automatic names of exported classes, if you trust the file")
-  .option("--pin", "keep the object until it is unpinned or removed")
-  .option("--pin-name", "keep the object as long as the name is bound to it")
+  .option("--pin", "keep the object until it is unpinned or removed, even if it is replaced")
+  .option("--pin-name", "keep the object as long as the name is bound to it, which is the default")
+  .option("--no-pin", "let a full store evict the object")
   .option(...MAX_EXPANSION_OPTION)
   .option("--create", "create the store if it does not exist")
   .action(async (name: string, file = "-", options: Options) => {
+    if (options.pinName && options.pin === false) throw new UsageError("--pin-name does not go with --no-pin");
     const kind = formatOption(KINDS, options);
     const request = collectionRequestOf(name, file, kind, options);
     const limit = limitMemory(file, options.maxExpansion);
@@ -126,7 +135,6 @@ put
       pin: options.pinName ? "name" : options.pin,
       identity: kind !== "json" && kind !== "jsonLines" && !request?.isArray,
     };
-    let warning: string | undefined;
     const putting = interruptible(signal =>
       readingFile(file, async (reader, fd) => {
         const of = sizeOf(fd);
@@ -143,22 +151,17 @@ put
           request === undefined
             ? await readValue(kind, reader, file, limit, options.allowClasses ? undefined : CLASS_REFUSAL)
             : await readCollection(await openInput(chunksOf(reader), limit.count), { ...request, onDecompress });
-        warning = read.warning;
         if (options.merge) {
           // An update may rewrite the whole collection, however small the input is.
           limit.end();
           const changes = read.value as SharedMap | SharedSet;
           const change = (old: unknown) => {
-            warning = read.mergeWarning?.(old);
+            read.checkMerge?.(old);
             return merged(old, changes, { store: store.name, name });
           };
           return await updateName(store, name, change, { pin: putOptions.pin, signal });
         }
-        // Empty bytes and an empty string are valid values, so a script may pass them on purpose.
-        const isValue = request === undefined && kind !== "jsonLines";
-        const isSuspect = read.isBlank && options.replace && !options.allowEmpty;
-        if (isSuspect && isValue) warning = `${inputName(file)} is empty`;
-        if (isSuspect && !isValue) await putEmpty(store, read.value, putOptions, file);
+        if (read.isBlank && options.replace && !options.allowEmpty) await putEmpty(store, read.value, putOptions, file);
         else await store.putAsync(read.value, putOptions);
       }),
     );
@@ -167,7 +170,6 @@ put
       if (error instanceof GzipError) throw new Failure(`${inputName(file)} is not valid gzip: ${error.message}`);
       throw error instanceof RecordError ? new Failure(error.message, { cause: error }) : error;
     });
-    if (warning !== undefined) report(`warning: ${warning}`);
   });
 
 /** Puts the value of an empty input, unless that would replace an object. */
@@ -185,11 +187,11 @@ async function putEmpty(store: Store, value: unknown, options: PutOptions, file:
 
 function openTarget(options: Options): { store: Store; isNew: boolean } {
   try {
-    return { store: openStore(options), isNew: false };
+    return { store: openToChange(options), isNew: false };
   } catch (error) {
     if (!(error instanceof StoreNotFoundError)) throw error;
     if (options.create) {
-      const store = Store.open(storeNameOf(options), { directory: options.directory, convert: false });
+      const store = Store.open(storeNameOf(options), { directory: options.directory });
       return { store, isNew: true };
     }
     throw new Failure(`there is no store "${storeNameOf(options)}": create it with --create, or name another --store`);
@@ -212,7 +214,7 @@ function sizeOf(fd: number): number | undefined {
 async function putBytes(store: Store, reader: ByteReader, size: number, options: PutOptions): Promise<void> {
   // Read the file directly into the object's memory, without an intermediate buffer.
   using draft = await valuesOf(store).drafts.allocateBytes(size, options);
-  const length = await reader.fill(draft.view);
+  const length = await reader.fill(draft.ownView);
   if (length < size || (await reader.take(1)).length > 0)
     throw new Failure("the file changed while it was being read: try again");
   draft.seal();
@@ -276,6 +278,7 @@ async function parse(
       arrow: "valid Arrow",
       encoded: "a valid encoded value",
     };
-    throw new Failure(`${inputName(file)} is not ${what[kind]}: ${reasonOf(error, explanation)}`, { cause: error });
+    const problem = mayBeValid(error, explanation) ? "cannot be stored" : `is not ${what[kind]}`;
+    throw new Failure(`${inputName(file)} ${problem}: ${reasonOf(error, explanation)}`, { cause: error });
   }
 }

@@ -10,11 +10,6 @@ import { showSnapshotProgress } from "../shared/progress.ts";
 import { AS_IS, parseStoreArguments, type StoreOptions, storeCommand } from "../shared/store-options.ts";
 import { contentsText } from "../shared/text.ts";
 
-interface Options extends StoreOptions {
-  format1?: boolean;
-  format2?: boolean;
-}
-
 export const saveCommand = storeCommand("save", {
   usage: "[STORE] FILE",
   summary: "write a store to a file that survives a reboot",
@@ -28,24 +23,21 @@ export const saveCommand = storeCommand("save", {
 })
   .argument("[store]")
   .argument("[file]")
-  .option("--format-1", "write values in message format 1, and no counters or channels")
-  .option("--format-2", "write values in message format 2, with plain collections, and no counters or channels")
-  .action(async (first: string | undefined, second: string | undefined, options: Options) => {
+  .action(async (first: string | undefined, second: string | undefined, options: StoreOptions) => {
     const [name, file] = parseStoreArguments("FILE", first, second, options);
-    const { directory, json, format1, format2 } = options;
+    const { directory, json } = options;
     using store = openMessages(name, { directory, ...AS_IS });
     const saved = await interruptible(async signal => {
       using progress = showSnapshotProgress(`saving ${name}`);
-      const settings = { signal, onProgress: progress.update, format: format1 ? 1 : format2 ? 2 : undefined };
+      const settings = { signal, onProgress: progress.update };
       if (!isStream(file)) return await saveFile(store, file, settings);
       return await writingFile(file, signal, writer => writeSnapshot(store, writer, settings));
     });
     // Print the summary to standard error, because standard output may be the saved file.
-    const { skipped, ...shown } = saved;
-    const { bytes, missing = [] } = saved;
+    const { bytes, skipped, missing = [] } = saved;
     const others = skipped === missing.length ? "" : `, without ${skipped - missing.length} that have no name`;
     const text = json
-      ? jsonText(shown)
+      ? jsonText(saved)
       : `${printable(name)}: ${contentsText(saved)} saved, ${formatBytes(bytes)}${others}`;
     process.stderr.write(`${text}\n`);
     if (missing.length > 0) throw new Failure(missingText(store, missing));

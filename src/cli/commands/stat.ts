@@ -26,12 +26,12 @@ export const stat = storeCommand("stat", {
   .argument("[store]")
   .action((name: string | undefined, options: StoreOptions) => {
     using store = openStore({ ...options, store: name ?? options.store });
-    const { spillFolders, spillDirectories, ...stats } = store.stats();
+    const stats = store.stats();
     if (options.json) {
-      printJson({ name: store.name, ...stats, spillFolders });
+      printJson({ name: store.name, ...stats });
       return;
     }
-    const lines = Object.entries({ ...stats, spillDirectories }).map(([key, value]: [string, number]) => {
+    const lines = Object.entries(stats).map(([key, value]: [string, number]) => {
       const isSize = BYTES.has(key as keyof StoreStats) && value >= 1024;
       return `  ${key.padEnd(16)} ${value}${isSize ? ` (${formatBytes(value)})` : ""}`;
     });

@@ -23,9 +23,11 @@ export const sweep = command("sweep", {
   .action(({ directory, spill = [], json }: Options) => {
     const relative = spill.find(path => !isAbsolute(path));
     if (relative !== undefined) throw new UsageError(`--spill needs an absolute path, not "${relative}"`);
-    const { stores, spillFolders } = sweepStores({ directory, spill });
-    if (json) return printJson({ stores, spillFolders });
+    const { stores, spillDirectories } = sweepStores({ directory, spill });
+    if (json) return printJson({ stores, spillDirectories });
     print(
-      [...stores.map(printable), `${stores.length} stores and ${spillFolders} spill directories removed`].join("\n"),
+      [...stores.map(printable), `${stores.length} stores and ${spillDirectories} spill directories removed`].join(
+        "\n",
+      ),
     );
   });

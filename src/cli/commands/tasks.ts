@@ -60,8 +60,7 @@ async function list(options: Options): Promise<void> {
   ];
   print(printableTable(["WORKER", "TASKS", "FINISHED", "MEMORY"], workers.map(rowOf)));
   if (found.length === 0) return;
-  // A 0.3 server does not send the task's ID or age.
-  const rows = found.map(({ id = "–", task, state, pid, ageMs = null, node, waitsFor }) => [
+  const rows = found.map(({ id, task, state, pid, ageMs, node, waitsFor }) => [
     task,
     waitsFor ? `waits for ${waitsFor}` : state === "away" && node ? "assigned" : state,
     node === undefined ? (pid === 0 ? "–" : String(pid)) : `on ${node}`,

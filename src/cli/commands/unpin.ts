@@ -3,7 +3,8 @@ import { forEachTarget, type StoreOptions, storeCommand } from "../shared/store-
 export const unpin = storeCommand("unpin", {
   usage: "NAME...",
   summary: "remove a pin from objects",
-  about: "Removes one pin from each object. An object with no pins may be evicted when the store needs space.",
+  about:
+    "Removes one pin from each object. Without pins, a named object may be evicted when the store needs space, and an unnamed one goes with its last holder.",
   examples: ["plasmid unpin models/latest --store main"],
 })
   .argument("<name...>")

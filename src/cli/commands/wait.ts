@@ -19,7 +19,7 @@ export const wait = storeCommand("wait", {
   .action(async (names: string[], options: Options) => {
     using store = openStore(options);
     const targets = names.map(name => parseTarget(store, name));
-    const found = await interruptible(signal => store.wait(targets, { timeoutMs: options.timeout, signal }));
+    const found = await interruptible(signal => store.wait(targets, { timeout: options.timeout, signal }));
     const [ready, pending] = [found.ready.map(String), found.pending.map(String)];
     if (options.json) printJson({ ready, pending });
     if (pending.length > 0) throw new Failure(`timed out waiting for: ${pending.join(", ")}`);

@@ -1,10 +1,10 @@
+import { warn } from "../../base/warnings.ts";
 import { cacheNameOf, Entries, storeNameOf } from "../../cache/entries.ts";
 import { namesAlong } from "../../cache/names.ts";
 import { NAME_BYTES } from "../../native/layout.ts";
 import { isRefText } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { collect, Failure, UsageError } from "./command.ts";
-import { report } from "./output.ts";
 
 export const NAMESPACE_OPTION = [
   "--namespace <NAME>",
@@ -64,7 +64,7 @@ export class CacheKey {
     using entries = new Entries(this.#cache, { directory });
     const entry = entries.validEntry(stored, this.name, this.#key, entries.invalidations.levelsOf(this.#namespaces));
     if (entry === undefined) throw this.missing();
-    if (!entry.isFresh) report(`the value of ${JSON.stringify(this.#key)} is stale`);
+    if (!entry.isFresh) warn("PLASMID_STALE_VALUE", `The value of ${JSON.stringify(this.#key)} is stale.`);
     return entry.value;
   }
 

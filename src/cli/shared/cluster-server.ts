@@ -1,17 +1,9 @@
 import type { Command } from "commander";
 import { NodeUnavailableError, PlasmidError } from "../../base/errors.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
+import type { HostReport } from "../../server/tasks/host-report.ts";
 import { LocalServer, type NodeInfo } from "../../store/cluster-client/local-server.ts";
-import type { HostReport } from "../../tasks/host/report.ts";
-import {
-  type CommonOptions,
-  command,
-  type Description,
-  DIRECTORY_OPTION,
-  Failure,
-  JSON_OPTION,
-  UsageError,
-} from "./command.ts";
+import { type CommonOptions, command, type Description, DIRECTORY_OPTION, JSON_OPTION, UsageError } from "./command.ts";
 import { report } from "./output.ts";
 import { printableTable } from "./text.ts";
 
@@ -105,9 +97,6 @@ export async function stopEach<T>(
       show(await server.request<T>("DELETE", `${path}/${encodeURIComponent(key)}`, { waitMs: STOP_WAIT_MS }));
     } catch (error) {
       if (!(error instanceof PlasmidError)) throw error;
-      const what = kind === "tasks" ? "cancel a task" : "stop an actor";
-      if (error.code === "ERR_PLASMID_ROUTE")
-        throw new Failure(`the server is too old to ${what}: restart it with release 0.4 or later`);
       report(error);
       process.exitCode = 1;
     }

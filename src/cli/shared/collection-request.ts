@@ -5,7 +5,6 @@ import type { OwnFormat } from "../../formats/file-formats.ts";
 import { type CollectionRequest, pathOf, requestProblem } from "../../formats/read-collection.ts";
 import { UsageError } from "./command.ts";
 import { inputName, optionOf, useCommandFor } from "./files.ts";
-import { report } from "./output.ts";
 
 export interface CollectionFlags {
   key?: string[];
@@ -18,6 +17,7 @@ export interface CollectionFlags {
   quotes?: boolean;
   null?: string[];
   ragged?: true;
+  allowDuplicates?: true;
   sorted?: true;
   merge?: true;
   replace?: true;
@@ -25,7 +25,19 @@ export interface CollectionFlags {
 
 const CSV_FLAGS = ["columns", "header", "delimiter", "encoding", "quotes", "null", "ragged"] as const;
 /** The flags that a suggested command repeats, by their names in Commander. */
-const REPEATED = ["key", "as", "sorted", "merge", "store", "directory", "create", "replace", "pin", "pinName"];
+const REPEATED = [
+  "key",
+  "as",
+  "allowDuplicates",
+  "sorted",
+  "merge",
+  "store",
+  "directory",
+  "create",
+  "replace",
+  "pin",
+  "pinName",
+];
 
 /** Returns undefined if the flags ask for no collection, CSV or lines. @throws UsageError if they don't go together */
 export function collectionRequestOf(
@@ -48,12 +60,13 @@ export function collectionRequestOf(
   if (isArray) {
     const stray = (["sorted", "path", "merge"] as const).find(name => flags[name] !== undefined);
     if (stray !== undefined) throw new UsageError(`--${stray} needs --key FIELD or --as KIND`);
+    if (flags.allowDuplicates) throw new UsageError("--allow-duplicates needs --key FIELD or --as map");
     if (kind !== "csv" && kind !== "lines") return undefined;
   }
   if (kind === "text" || kind === "npy" || kind === "encoded")
     throw new UsageError(`--key and --as read records, so they cannot be combined with ${optionOf(kind)}`);
   if (keys.length > 1)
-    report(`warning: only the last --key is used; for a nested field, use --key ${quoted(keys.join("."))}`);
+    throw new UsageError(`--key names one field: for a nested one, use --key ${quoted(keys.join("."))}`);
   const request: CollectionRequest = {
     as: flags.as ?? (isArray ? "list" : "map"),
     isArray,
@@ -66,6 +79,7 @@ export function collectionRequestOf(
     quotes,
     nulls: flags.null,
     ragged,
+    allowsDuplicates: flags.allowDuplicates,
     key,
     path: pathOf(path),
     sorted,
@@ -91,6 +105,7 @@ export function collectionRequestOf(
 function repeatedFlags(flags: Record<string, unknown>): string[] {
   return REPEATED.filter(name => flags[name] !== undefined).map(name => {
     const flag = `--${name.replace(/[A-Z]/, letter => `-${letter.toLowerCase()}`)}`;
+    if (flags[name] === false) return `--no-${flag.slice(2)}`;
     return flags[name] === true ? flag : `${flag} ${quoted(String(flags[name]))}`;
   });
 }

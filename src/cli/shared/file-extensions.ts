@@ -4,7 +4,6 @@ import { attempt } from "../../base/attempt.ts";
 import { parseJson, parseJsonLines } from "../../formats/parse-json.ts";
 import { isJson } from "../../formats/write-json.ts";
 import { Failure } from "./command.ts";
-import { report } from "./output.ts";
 
 export type FileFormat = "json" | "jsonLines" | "npy" | "arrow" | "arrowFile";
 
@@ -66,15 +65,16 @@ export function plainBytes(value: unknown): Buffer | undefined {
   return isBytes ? Buffer.from(value.buffer, value.byteOffset, value.byteLength) : undefined;
 }
 
-/** Returns undefined if the bytes should be written unchanged, or else the format for writing them as numbers. */
+/** Returns undefined if the bytes should be written unchanged, or else the format for writing them as numbers. @throws Failure */
 function formatOfBytes(bytes: Buffer, name: string, { format, isText, start }: Extension): FileFormat | undefined {
   const head = bytes.toString("latin1", 0, 1024);
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they distinguish binary data from text
   const isBinary = /[\x00-\x08\x0e-\x19]/.test(head) && !/^(?:\xff\xfe|\xfe\xff|\x00\x00\xfe\xff)/.test(head);
   if (!(isText && isBinary) && (start?.test(head) ?? true)) return undefined;
   if (format === "npy" || (format !== undefined && isText && isBinary)) return format;
-  report(`warning: the bytes are written unchanged, but do not look like a ${name} file`);
-  return undefined;
+  throw new Failure(
+    `the bytes do not look like a ${name} file, and are not converted: add --raw to write them unchanged`,
+  );
 }
 
 function isFileText(text: string, format: FileFormat | undefined): boolean {

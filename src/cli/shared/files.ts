@@ -1,4 +1,4 @@
-import { closeSync, fstatSync, openSync, statSync } from "node:fs";
+import { closeSync, existsSync, fstatSync, openSync, statSync } from "node:fs";
 import { printable } from "../../base/text/printable.ts";
 import type { OwnFormat } from "../../formats/file-formats.ts";
 import { expansionProblem, MemoryLimit } from "../../server/memory/memory-limit.ts";
@@ -35,7 +35,7 @@ export function isStream(file: string): boolean {
   return descriptorOf(file) !== undefined || statSync(file, { throwIfNoEntry: false })?.isFile() === false;
 }
 
-/** Opens a file for writing. Unless it is a stream, it is replaced once it is complete. */
+/** Opens a file for writing. Unless it is a stream, it is replaced once complete. A new one is private, like a store. */
 export async function writingFile<T>(
   file: string,
   signal: AbortSignal,
@@ -51,7 +51,8 @@ export async function writingFile<T>(
   };
   let fd: number | undefined;
   try {
-    if (!isStream(file)) return await replaceFile(file, workOnce, { signal });
+    if (!isStream(file))
+      return await replaceFile(file, workOnce, { signal, mode: existsSync(file) ? undefined : 0o600 });
     fd = openSync(file, "w");
     return await writeAndFlush(fd, workOnce);
   } catch (error) {
@@ -80,8 +81,8 @@ export function inputName(file: string): string {
   return file === "-" ? "the standard input" : file;
 }
 
-/** Returns the command-line flag that makes `plasmid put` read `format`. */
-export function optionOf(format: Exclude<OwnFormat, "save">): string {
+/** Returns the command-line flag of `plasmid put` and `get` for a format. */
+export function optionOf(format: Exclude<OwnFormat, "save"> | "raw"): string {
   return format === "jsonLines" ? "--json-lines" : `--${format}`;
 }
 

@@ -26,10 +26,10 @@ type Order = (a: ListedKey, b: ListedKey) => number;
 const ORDERS: Record<string, Order> = {
   name: (a, b) => (a.key < b.key ? -1 : 1),
   size: (a, b) => b.bytes - a.bytes,
-  age: (a, b) => a.made.getTime() - b.made.getTime(),
+  age: (a, b) => a.createdAt.getTime() - b.createdAt.getTime(),
 };
 
-/** The default limit of a sorted listing, and the number of keys that an unsorted one prints at a time. */
+/** The default limit of a sorted listing on a terminal, and the number of keys that an unsorted one prints at a time. */
 const BATCH = 1000;
 
 /** Prints the keys of a cache. Holds at most the limit and one batch of them in memory. */
@@ -37,7 +37,7 @@ export async function printKeys(options: Options): Promise<void> {
   using store = openEncoded(options);
   const { sort, json } = options;
   const order = ORDERS[sort ?? (process.stdout.isTTY && !json ? "name" : "")];
-  const limit = options.limit ?? (order === undefined ? Infinity : BATCH);
+  const limit = options.limit ?? (order !== undefined && process.stdout.isTTY ? BATCH : Infinity);
   const keys: ListedKey[] = [];
   let [found, printed] = [0, 0];
   const flush = () => {
@@ -56,12 +56,12 @@ export async function printKeys(options: Options): Promise<void> {
   flush();
   if (found === 0) explainEmpty(`The cache "${cacheOf(store)}" has no such key.`);
   if (found > limit && options.limit === undefined)
-    report(`only ${limit} keys are shown: use --prefix or --limit, or write them all to a pipe without --sort`);
+    report(`only ${limit} keys are shown: use --prefix or --limit, or write them all to a pipe`);
 }
 
-function keyLine({ key, namespaces, bytes, made, remainingTtl, isStale }: ListedKey): string {
+function keyLine({ key, namespaces, bytes, createdAt, remainingTtl, isStale }: ListedKey): string {
   const ttl = remainingTtl === undefined ? "?" : remainingTtl === Infinity ? "-" : formatAge(remainingTtl);
-  const age = formatAge(Math.max(0, Date.now() - made.getTime()));
+  const age = formatAge(Math.max(0, Date.now() - createdAt.getTime()));
   return columns(formatBytes(bytes), age, isStale ? "stale" : ttl, keyLabel(key, namespaces ?? ["?"]));
 }
 
@@ -75,7 +75,7 @@ interface ListedKey {
   /** Outermost first. Null if unknown, because the key is so long that it is hashed together with its namespaces. */
   namespaces: string[] | null;
   bytes: number;
-  made: Date;
+  createdAt: Date;
   /** Milliseconds until the value expires; Infinity without a ttl. Undefined if the value can't be decoded here. */
   remainingTtl: number | undefined;
   isStale: boolean | undefined;
@@ -110,7 +110,7 @@ async function* keysOf(store: Store, options: Options): AsyncGenerator<ListedKey
         key,
         namespaces,
         bytes: rows.wide(row, ObjectRow.bytes),
-        made: new Date(rows.wide(row, ObjectRow.madeMs)),
+        createdAt: new Date(rows.wide(row, ObjectRow.madeMs)),
         remainingTtl: entry && Math.max(0, Math.round(entry.freshUntil - entries.clock())),
         isStale: entry && !entry.isFresh,
       };

@@ -42,7 +42,11 @@ async function run(settings: ServeSettings, read: () => ServeSettings): Promise<
   // Without a listener, writing to a closed log pipe would set the exit code to 1.
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => {});
   // The runtime's own listener would print lines that are not in the log's format.
-  process.removeAllListeners("warning").on("warning", ({ message }) => log.write("warning", { reason: message }));
+  process
+    .removeAllListeners("warning")
+    .on("warning", ({ message, code }: NodeJS.ErrnoException) =>
+      log.write("warning", { ...(code && { code }), reason: message }),
+    );
   const signal = Promise.withResolvers<string>();
   // Use `once`, so that sending the same signal again kills the process immediately.
   for (const name of ["SIGTERM", "SIGINT"] as const) process.once(name, () => signal.resolve(name));

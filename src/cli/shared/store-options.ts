@@ -68,11 +68,17 @@ export function parseStoreArguments(
   throw new UsageError(`an argument is missing: specify STORE and ${what}, or ${what} and --store NAME`);
 }
 
-/** Opens an existing store without upgrading its format, because clients of an older version may still need it. */
+/** Options for a command that only reads. It must not take over a store, which would lock an earlier release out. */
 export const AS_IS = { mustExist: true, convert: false } as const;
 
+/** For a command that only reads. */
 export function openStore(options: StoreOptions): Store {
   return Store.open(storeNameOf(options), { directory: options.directory, ...AS_IS });
+}
+
+/** Like `openStore`, but takes over the store of an earlier release. */
+export function openToChange(options: StoreOptions): Store {
+  return Store.open(storeNameOf(options), { directory: options.directory, mustExist: true });
 }
 
 /** Like `openStore`, for encoded values; see `openMessages`. */
@@ -94,7 +100,7 @@ export function forEachTarget(
   names: readonly string[],
   work: (store: Store, target: Target, text: string) => unknown,
 ): void {
-  using store = openStore(options);
+  using store = openToChange(options);
   forEachName(names, name => {
     if (work(store, targetOf(store, name), name) !== false && options.json) printJson({ name });
   });
@@ -108,8 +114,8 @@ export async function updateName(
   options: UpdateOptions & WaitOptions,
 ): Promise<void> {
   if (isRefText(name)) throw new UsageError("a ref names one immutable version: to change entries, give the name");
-  valuesOf(store).codec.disallowUserCode();
-  await store.updateAsync(name, change, options);
+  valuesOf(store).codec.decoder.disallowUserCode();
+  await valuesOf(store).updater.updateAsync(name, change, options);
 }
 
 /**
