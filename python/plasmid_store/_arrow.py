@@ -46,11 +46,14 @@ def is_table(kind: type) -> bool:
     return hasattr(kind, "__arrow_c_stream__") or _is_of(kind, "pandas", "DataFrame", "Series")
 
 
+def is_lazy(value: object) -> bool:
+    """A source without a `shape` may produce its batches only once, and reuse their memory."""
+    return not hasattr(type(value), "shape")
+
+
 def stream_of(value: Any) -> Stream:
     pa = pyarrow()
     written: list[Any] = []
-    # A source without a `shape` may produce its batches on demand and reuse their memory.
-    is_lazy = not hasattr(type(value), "shape")
     try:
         reader = _reader(pa, value)
         sink = SimpleNamespace(write=written.append, closed=False)
@@ -58,7 +61,7 @@ def stream_of(value: Any) -> Stream:
             for batch in reader:
                 first = len(written)
                 writer.write_batch(batch)
-                if is_lazy:
+                if is_lazy(value):
                     written[first:] = [b"".join(written[first:])]
     except pa.ArrowException as error:
         raise _unconvertible(value, error) from None

@@ -62,6 +62,9 @@ def _checked(build: Callable[[Any], Any]) -> Any:
         # a TimeoutError from a signal handler, is not about the data.
         if not isinstance(error, pa.ArrowException) and type(error) is not OSError:
             raise
+        if isinstance(error, pa.ArrowNotImplementedError):
+            advice = "store the column with another type, or try a newer pyarrow"
+            raise Fault(f"pyarrow does not support the table ({error}): {advice}") from None
         raise Fault(f"corrupt Arrow table: {error}") from None
     return table
 

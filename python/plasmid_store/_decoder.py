@@ -14,7 +14,7 @@ from ._arrow_read import table_of_batches, table_of_stream
 from ._collections import CLASSES, open_collection
 from ._envelope import has_envelope, open_envelope
 from ._fault import DECODE_FAILURES, Fault, decode_error
-from ._input import DTYPES
+from ._input import DTYPES, MIN_BULK_FLOATS
 from ._lists import ListReader
 from ._tables import Tables
 from .types import MAX_SAFE_INTEGER, BigInt, Map, undefined
@@ -150,6 +150,8 @@ class Decoder(ListReader):
         return self._extension(lead)
 
     def _array(self, count: int) -> list[Any]:
+        if count >= MIN_BULK_FLOATS and (floats := self._floats(count)):
+            return self._register(floats)
         array: list[Any] = self._register([])
         try:
             for _ in range(count):

@@ -8,6 +8,7 @@ import stat
 from numbers import Integral
 from pathlib import Path
 
+from ._variables import check_variables
 from .errors import InvalidArgumentError
 
 _UNITS = {"": 1, "b": 1}
@@ -21,6 +22,7 @@ _PAGE = 4096
 
 def directory_of(directory: str | os.PathLike[str] | None) -> str:
     """Resolves the store directory: the argument, PLASMID_DIRECTORY, or the user's default."""
+    check_variables()
     own = f"plasmid-{os.geteuid()}"
     path = os.fspath(directory or os.environ.get("PLASMID_DIRECTORY") or f"/dev/shm/{own}")
     if not path.startswith("/") or "\0" in path:

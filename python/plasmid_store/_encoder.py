@@ -3,28 +3,23 @@
 from __future__ import annotations
 
 import datetime
+import itertools
 import struct
 from collections.abc import Callable
 from typing import Any
 
 import numpy as np
 
-from . import _arrow, _collections, _instant
+from . import _arrow, _collections, _instant, _packing
 from ._envelope import Part, enclose
 from ._fault import Fault
 from ._ref import ObjectRef
-from ._refusals import check_subclass, refuse_records, unsupported, unsupported_elements
+from ._refusals import refuse_records, refuse_subclass, unsupported, unsupported_elements
 from .errors import EncodeError
 from .types import MAX_SAFE_INTEGER, BigInt, Map, Undefined
 
 BUFFER_BYTES = 32768
 """Arrays of at least this many bytes are stored as out-of-band buffers (PLASMID_BUFFER_BYTES)."""
-
-MIN_PACKED_LENGTH = 64
-MAX_PACKED_DEPTH = 120
-"""A list of numbers is packed into one binary block if it has at least MIN_PACKED_LENGTH items and
-is nested at most MAX_PACKED_DEPTH levels deep.
-"""
 
 _TOO_LONG = "the value takes 4 GiB or more without its arrays: store long strings as bytes"
 
@@ -52,6 +47,8 @@ class Encoder:
         self.out = bytearray()
         self.buffers: list[np.ndarray | _arrow.Stream] = []
         self.refs: list[ObjectRef] = []
+        self.consumed: dict[int, tuple[object, _arrow.Stream]] = {}
+        """The tables that can be read only once, by id. The attempts of an update share them."""
         self._next = 0
         self._numbers: dict[int, int] = {}
         self._alive: list[object] = []  # keeps written objects alive, so no id() is reused
@@ -145,7 +142,7 @@ class Encoder:
             self._write(_plain(value, float, float.__float__))
         else:
             raise Fault(unsupported(value))
-        check_subclass(value)
+        refuse_subclass(value)
 
     # ---- plain data ---------------------------------------------------------------------------
 
@@ -240,18 +237,69 @@ class Encoder:
         elif self._write_if_seen(value):
             return
         members = tuple(value)
-        is_long = len(members) >= MIN_PACKED_LENGTH and self._depth <= MAX_PACKED_DEPTH
-        numbers = _packed_numbers(members) if is_long else None
-        if numbers is None:
+        if len(members) < _packing.MIN_PACKED_LENGTH or not self._packed_container(25, members):
             self._members(members)
-            return
-        begin = self._begin(25)
-        self._extension(5, numbers)
+
+    def _packed_container(self, code: int, members: tuple[Any, ...]) -> bool:
+        """Writes a packed array or Set, or writes nothing and returns False."""
+        begin = self._begin(code)
+        if not self._packed(members):
+            del self.out[begin - 6 :]
+            return False
         self._end(begin)
+        return True
+
+    def _packed(self, members: tuple[Any, ...]) -> bool:
+        """Writes a packed list, or writes nothing and returns False."""
+        kind = _packing.type_of_all(members) if self._depth <= _packing.MAX_PACKED_DEPTH else None
+        if (kind is int or kind is float) and (numbers := _packing.packed_numbers(members)):
+            self._extension(5, numbers)
+        elif kind is str and (strings := _packing.packed_strings(members)):
+            begin = self._begin(6)
+            self.out.append(strings[0])
+            self._integer(len(members))
+            self.out += strings[1]
+            self._string(strings[2])
+            self._end(begin)
+        else:
+            return kind is dict and self._records(members)
+        return True
+
+    def _records(self, records: tuple[dict[Any, Any], ...]) -> bool:
+        """Writes dicts in columns, unless they differ in their keys or need a back reference."""
+        numbers = dict(zip(map(id, records), itertools.count(self._next)))
+        if len(numbers) < len(records) or any(map(self._numbers.__contains__, numbers)):
+            return False
+        columns = _packing.columns_of(records)
+        if columns is None:
+            return False
+        self._numbers.update(numbers)
+        self._next += len(records)
+        self._alive.append(records)
+        begin = self._begin(8)
+        self._members(tuple(columns))
+        self._integer(len(records))
+        self._depth += 2
+        for key, column in columns.items():
+            try:
+                if not self._packed(column):
+                    self._members(column)
+            except Fault as fault:
+                # In the value, the record's index comes before the key.
+                row = fault.path.pop()
+                fault.add_key(key)
+                fault.path.append(row)
+                raise
+        self._depth -= 2
+        self._end(begin)
+        return True
 
     def _members(self, members: tuple[Any, ...]) -> None:
         """Writes an array. `members` is a copy, since another thread may mutate the original."""
         self._count(len(members), 0x90, 0xDC)
+        if len(members) >= _packing.MIN_PACKED_LENGTH and _packing.type_of_all(members) is float:
+            self.out += _packing.plain_floats(members)
+            return
         at = 0
         self._depth += 1
         try:
@@ -289,8 +337,13 @@ class Encoder:
     def _set(self, value: Any) -> None:
         if self._write_if_seen(value):
             return
+        members = tuple(value)
+        # Floats are excluded, because a set may have several NaNs, and a packed Set may not.
+        is_packable = len(members) >= _packing.MIN_PACKED_LENGTH and type(members[0]) in (int, str)
+        if is_packable and self._packed_container(27, members):
+            return
         begin = self._begin(22)
-        self._members(tuple(value))
+        self._members(members)
         self._end(begin)
 
     def _instant(self, value: datetime.datetime | np.datetime64) -> None:
@@ -394,7 +447,10 @@ class Encoder:
         # argument list, the stream, and the stream's buffer.
         if self._write_if_seen(value, 5):
             return
-        stream = _arrow.stream_of(value)
+        known = self.consumed.get(id(value))
+        stream = _arrow.stream_of(value) if known is None else known[1]
+        if _arrow.is_lazy(value):
+            self.consumed[id(value)] = value, stream
         begin = self._begin_reduced("tableOfStream", _arrow.MODULE, 1)
         if stream.size >= BUFFER_BYTES:
             self._buffer_view(KINDS["u1"], stream.size, stream)
@@ -455,25 +511,6 @@ def _plain(value: Any, base: type, convert: Callable[[Any], Any]) -> Any:
     return (
         convert(value) if issubclass(type(value), base) else base(value)
     )  # base() handles proxies
-
-
-def _packed_numbers(values: Any) -> bytes | None:
-    """Packs a list that has only 32-bit integers or only non-integral floats; else returns None.
-
-    Whole floats are excluded because the decoder would read them back as ints.
-    """
-    kind = type(values[0])
-    if kind not in (int, float) or set(map(type, values)) != {kind}:
-        return None
-    if kind is float:
-        array = np.array(values, "<f8")
-        return None if (array == np.rint(array)).any() else b"\x09" + array.tobytes()
-    low, high = min(values), max(values)
-    for dtype in ("u1", "i1", "<u2", "<i2", "<i4"):
-        limits = np.iinfo(dtype)
-        if limits.min <= low and high <= limits.max:
-            return bytes((KINDS[dtype[-2:]],)) + np.array(values, dtype).tobytes()
-    return None
 
 
 def _strides(shape: tuple[int, ...]) -> list[int]:

@@ -15,6 +15,11 @@ DTYPES = tuple(
 )
 """numpy element types, indexed by the format's code for a typed array class."""
 
+PLAIN_FLOAT = np.dtype([("lead", "u1"), ("value", ">f8")])
+"""A MessagePack float 64."""
+MIN_BULK_FLOATS = 16
+"""Fewer floats are read faster one by one than by numpy."""
+
 
 class Input(ABC):
     """A position in a message, and the tables of what came before it."""
@@ -46,6 +51,15 @@ class Input(ABC):
             self._at += 1
             return self._data[self._at - 1]
         return int.from_bytes(self._take(size), "big")
+
+    def _floats(self, count: int) -> list[float] | None:
+        """Reads the elements of an array at once, if there are many and all are doubles."""
+        size = PLAIN_FLOAT.itemsize
+        if count < MIN_BULK_FLOATS or self._data[self._at] != 0xCB:
+            return None
+        if self._data[self._at : self._at + count * size : size].count(0xCB) != count:
+            return None
+        return np.frombuffer(self._take(count * size), PLAIN_FLOAT)["value"].tolist()
 
     def _register(self, value: Any) -> Any:
         """Registers an object as the target of later back references."""

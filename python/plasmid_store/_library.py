@@ -14,7 +14,7 @@ from operator import attrgetter
 from pathlib import Path
 from typing import Any
 
-from .errors import PlatformError
+from .errors import PlatformError, VersionError
 
 REF = [c_uint32] * 5
 """The C argument types of a ref: its table slot, then the four words of its id."""
@@ -59,6 +59,22 @@ class Item(ctypes.Structure):
     ]
 
 
+class ObjectRow(ctypes.Structure):
+    """Mirrors the C struct plasmid_object_row, which describes an object in the store."""
+
+    _fields_ = [
+        ("ref", c_uint32 * 5),
+        ("state", c_uint32),
+        *((name, c_uint64) for name in "bytes extent made_ms".split()),
+        *(
+            (name, c_uint32)
+            for name in "pins contained references leases handles creator name_bytes mine".split()
+        ),
+        ("name", ctypes.c_uint8 * 512),
+        ("creator_namespace", c_uint32),
+    ]
+
+
 class Stats(ctypes.Structure):
     """Mirrors the C struct plasmid_stats."""
 
@@ -76,19 +92,21 @@ class Stats(ctypes.Structure):
             (name, c_uint32)
             for name in (
                 "objects evictable max_objects max_clients clients leases handles tokens "
-                "subscribers spilled spill_files spill_folders checksums"
+                "subscribers spilled spill_files spill_directories checksums"
             ).split()
         ),
     ]
 
 
 # Constants of plasmid.h, without the PLASMID_ prefix. spec/python/bindings.spec.ts checks them.
+VERSION = 9000
 OPEN_EXISTING, OPEN_LAST_CLOSE, OPEN_WARN = 1, 2, 64
 OPEN_EXPLICIT, OPEN_DEFAULT_CAPACITY = 128, 512
-ITEM_REPLACE, ITEM_PIN, ITEM_PIN_NAME, ITEM_RAW = 1, 2, 8, 32
+ITEM_REPLACE, ITEM_PIN, ITEM_PIN_NAME, ITEM_RAW, ITEM_TRANSIENT = 1, 2, 8, 32, 64
 SLOT_MAY_BE_DEAD = 0x80000000
 IF_BOUND, IF_UPDATE = 1, 2
 EVENT_COLLECT = 2
+PINNED, PINNED_BY_NAME = 8, 16
 COPIED_IN_USE, OPTIONS_UNMET = 1, 2
 
 # `struct` formats of plasmid_buffer_row and plasmid_reference_row.
@@ -154,6 +172,7 @@ _FUNCTIONS: dict[str, tuple[type | None, list[type]]] = {
     "others": (c_int32, [c_void_p]),
     "wait_space": (c_int32, [c_void_p, c_uint32]),
     "stats_of": (c_int32, [c_void_p, POINTER(Stats)]),
+    "list": (c_int32, [c_void_p, c_uint32, POINTER(ObjectRow), c_uint32, POINTER(c_uint32)]),
     "reap": (c_int32, [c_void_p]),
 }
 
@@ -210,12 +229,30 @@ def library_path() -> Path:
     )
 
 
+def _release_name(version: int) -> str:
+    return f"{version // 1_000_000}.{version // 1000 % 1000}.{version % 1000}"
+
+
+def _check_release(library: ctypes.CDLL, path: str) -> None:
+    """Another release's core may have other structs, and would join that release's stores."""
+    version = library.plasmid_version() if hasattr(library, "plasmid_version") else None
+    if version != VERSION:
+        theirs = "0.8 or earlier" if version is None else _release_name(version)
+        raise VersionError(
+            f"the library {path} belongs to plasmid-store {theirs}, but this Python package is "
+            f"{_release_name(VERSION)}. Install both from one release, and correct or unset "
+            "PLASMID_LIBRARY"
+        )
+
+
 def _load() -> tuple[ctypes.CDLL, ctypes.PyDLL]:
     path = str(library_path())
     try:
-        return ctypes.CDLL(path), ctypes.PyDLL(path)
+        libraries = ctypes.CDLL(path), ctypes.PyDLL(path)
     except OSError as error:
         raise PlatformError(f"the library {path} cannot be loaded: {error}") from error
+    _check_release(libraries[0], path)
+    return libraries
 
 
 _library, _gil_library = _load()

@@ -17,7 +17,8 @@ class ListReader(Input):
     def _packed(self) -> list[Any]:
         lead = self._data[self._at]
         if not (0xC7 <= lead <= 0xC9 or 0xD4 <= lead <= 0xD8):
-            return [self._value() for _ in range(self._container_length(0x90, 0xDC))]
+            count = self._container_length(0x90, 0xDC)
+            return self._floats(count) or [self._value() for _ in range(count)]
         self._at += 1
         size, code = self._header(lead)
         if code in _READERS and (code < 123 or self._tables is not None):
@@ -48,7 +49,7 @@ class ListReader(Input):
         at = 0
         # Lengths are in UTF-16 code units. Without surrogate pairs, the string can be sliced
         # directly.
-        if not text or max(text) <= "\uffff":
+        if text.isascii() or max(text) <= "\uffff":
             for length in lengths:
                 texts.append(None if length is None else text[at : at + length])
                 at += length or 0
@@ -127,6 +128,8 @@ def _numbers(items: np.ndarray) -> list[Any]:
     whole &= (items != 0) | ~np.signbit(items)
     if not whole.any():
         return values
+    if whole.all():
+        return items.astype(np.int64).tolist()
     return [int(value) if is_whole else value for value, is_whole in zip(values, whole.tolist())]
 
 

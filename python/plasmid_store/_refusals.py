@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import dataclasses
 import enum
-import warnings
+import types
+from typing import Any
 
 import numpy as np
 
@@ -35,7 +36,6 @@ _TABLE_HINTS = {
 }
 """Hints for arrays from these packages, whose nulls and types numpy cannot represent."""
 
-_BUILT_IN = (dict, list, tuple, set, frozenset, str, int, float)
 _HARMLESS_PACKAGES = ("builtins", "collections", "datetime", "numpy", "pandas", "plasmid_store")
 """Subclasses from these packages, such as `numpy.memmap`, hold no data in their attributes."""
 
@@ -53,19 +53,37 @@ def refuse_records(value: object) -> None:
         raise Fault(f"{name} is an enum: store value.value")
     if isinstance(value, tuple) and hasattr(value, "_asdict"):
         raise Fault(f"{name} is a named tuple: store value._asdict()")
-    if isinstance(value, _BUILT_IN) and getattr(value, "__dict__", None):
-        raise Fault(f"{name} has attributes of its own, which would be lost: store plain data")
 
 
-def check_subclass(value: object) -> None:
-    """Warns if a value's attributes will be lost, such as the unit of an array subclass."""
+def refuse_subclass(value: Any) -> None:
+    """Rejects an instance that its base type cannot represent, such as an array with a unit."""
     kind = type(value)
-    if package_of(kind) in _HARMLESS_PACKAGES:
-        return
-    has_slots = any(vars(base).get("__slots__") for base in kind.__mro__)
-    if has_slots or (kind.__dictoffset__ and vars(value)):
-        message = f"{kind.__name__} is stored without its attributes: store them separately"
-        warnings.warn(message, RuntimeWarning, stacklevel=2)
+    if isinstance(value, np.matrix):
+        raise Fault("a matrix would become an array, whose * differs: store numpy.asarray(value)")
+    is_harmless = package_of(kind) in _HARMLESS_PACKAGES
+    if (isinstance(value, dict) or not is_harmless) and _has_attributes(value):
+        raise Fault(
+            f"{kind.__name__} has attributes of its own, which would be lost: store plain data"
+        )
+    if not is_harmless and issubclass(kind, dict) and _hides_entries(value):
+        raise Fault(f"{kind.__name__} holds other data than its items() show: store a plain dict")
+
+
+def _has_attributes(value: object) -> bool:
+    slots = (
+        slot
+        for base in type(value).__mro__
+        if "__slots__" in vars(base)
+        for slot in vars(base).values()
+        if isinstance(slot, types.MemberDescriptorType)
+    )
+    return bool(getattr(value, "__dict__", None)) or any(hasattr(value, s.__name__) for s in slots)
+
+
+def _hides_entries(value: dict[Any, Any]) -> bool:
+    """The MultiDicts of Flask and Django, for example, show one value of each key's list."""
+    shown = dict(value.items())
+    return any(key not in shown or shown[key] is not each for key, each in dict.items(value))
 
 
 def unsupported(value: object) -> str:

@@ -121,22 +121,20 @@ class Session:
         if code < 0:
             raise failure(code, name, cause=_cause(code, detail))
         if code & OPTIONS_UNMET:
-            warnings.warn(
+            what = (
                 f'the store "{name}" already exists, and cannot adopt all options: '
                 f"{detail.decode(errors='replace')}. State the same options in every process that "
-                "may be the first to open it",
-                RuntimeWarning,
-                stacklevel=4,
+                "may be the first to open it"
             )
+            warnings.warn(errors.PlasmidWarning(what, "PLASMID_NOT_ADOPTED"), stacklevel=4)
         if code & COPIED_IN_USE:
-            warnings.warn(
+            what = (
                 f'the store "{name}" is a copy, made while a process had the store open or after '
                 "one was killed. If other processes changed it at that time, its objects may have "
                 "wrong values. Copy a store with `plasmid save`, or after all its processes have "
-                "closed it",
-                RuntimeWarning,
-                stacklevel=4,
+                "closed it"
             )
+            warnings.warn(errors.PlasmidWarning(what, "PLASMID_COPIED_IN_USE"), stacklevel=4)
         self.at = self._as_parameter_ = at.value
         self.name = name
         self.client: int = core.context(at, 0)

@@ -16,6 +16,7 @@ from ._library import (
     ITEM_PIN,
     ITEM_PIN_NAME,
     ITEM_REPLACE,
+    ITEM_TRANSIENT,
     OPEN_DEFAULT_CAPACITY,
     OPEN_EXISTING,
     OPEN_EXPLICIT,
@@ -109,6 +110,8 @@ class Store:
         _check_store_name(name)
         if lifetime not in ("explicit", "last-close"):
             raise InvalidArgumentError(f'lifetime is {lifetime!r}, not "explicit" or "last-close"')
+        if not full_timeout >= 0:
+            raise InvalidArgumentError(f"full_timeout is {full_timeout}: pass seconds", name)
         size = 0 if capacity is None else parse_size(capacity)
         # Check the ranges here, because ctypes would silently truncate values that are too large.
         limits = (
@@ -157,19 +160,20 @@ class Store:
         *,
         name: str | None = None,
         replace: bool = False,
-        pin: bool | Literal["name"] = False,
+        pin: bool | Literal["name"] | None = None,
     ) -> ObjectRef:
         """Stores a value and returns its ref. Large arrays and tables are copied only once.
 
         name: a name to bind to the object.
         replace: rebind the name if it is already taken.
-        pin: True keeps the object until `unpin` or `free`; "name" keeps it while its name is bound
-            to it.
+        pin: by default, a named object stays until it is freed or replaced ("name"), and an unnamed
+            one while a ref, array, pin or container holds it. False: it stays after that too, but a
+            full store evicts it. True: it stays until `unpin` or `free`.
 
         Raises StoreFullError, NameTakenError, or EncodeError with the path of the unsupported
         value.
         """
-        flags = _pin_flag(pin, self.name) | (ITEM_REPLACE if replace else 0)
+        flags = _pin_flag(pin, name, self.name) | (ITEM_REPLACE if replace else 0)
         encoder = self._encoder()
         message = encoder.encode(value)
         return self._pool.run(self._put, encoder, message, name, flags)
@@ -196,18 +200,18 @@ class Store:
         change: Callable[[Any], Any],
         *,
         default: Any = None,
-        pin: bool | Literal["name"] = False,
+        pin: bool | Literal["name"] | None = None,
     ) -> Any:
         """Atomically replaces the name's value with `change(value)`, and returns the stored value.
 
         `change` runs again if another writer got there first, so it should have no side effects. If
-        it raises an exception, nothing changes. The name keeps its pin.
+        it raises an exception, nothing changes.
 
         default: the argument of `change` if the name is unbound.
-        pin: as for `put`, if the name has no pin yet.
+        pin: as for `put`, except that the name keeps a counted pin that it has.
 
-        Raises the errors of `put` and `peek`; TimedOutError if plain puts keep conflicting for 3
-        seconds.
+        Raises the errors of `put` and `peek`; InvalidArgumentError if `change` returns None;
+        TimedOutError if plain puts keep conflicting for 3 seconds.
         """
         if not callable(change):
             raise InvalidArgumentError(f"change is {change!r:.80}, not a function", self.name)
@@ -215,7 +219,7 @@ class Store:
             self,
             self._pool,
             name,
-            _pin_flag(pin, self.name),
+            _pin_flag(pin, name, self.name),
             self._full_timeout,
             self._encoder,
             self._decode,
@@ -291,6 +295,8 @@ class Store:
         A target is ready if `get` would not block: it is sealed, bound, or permanently gone.
         Returns two lists: the ready targets and the pending ones.
         """
+        if isinstance(targets, str):
+            raise InvalidArgumentError(f"targets is {targets!r:.80}: pass a list", self.name)
         wanted = list(targets)
         needed = len(wanted) if count is None else count
         if not 0 <= needed <= len(wanted):
@@ -390,8 +396,7 @@ class Store:
     def stats(self) -> dict[str, int]:
         """Returns the store's statistics, such as `capacity`, `used`, `objects` and `leases`."""
         stats = self._pool.run(Session.stats)
-        fields = {name: getattr(stats, name) for name, *_ in Stats._fields_}
-        return {**fields, "spill_directories": stats.spill_folders}
+        return {name: getattr(stats, name) for name, *_ in Stats._fields_}
 
     def close(self) -> None:
         """Closes this Store. Closing it again is a no-op.
@@ -418,10 +423,14 @@ class Store:
         raise TypeError("a Store cannot be pickled: open it by name in the other process")
 
 
-def _pin_flag(pin: bool | str, store: str) -> int:
-    if isinstance(pin, str) and pin != "name":
-        raise InvalidArgumentError(f'pin is {pin!r}, not True or "name"', store)
-    return ITEM_PIN_NAME if pin == "name" else ITEM_PIN if pin else 0
+def _pin_flag(pin: bool | str | None, name: str | None, store: str) -> int:
+    if pin is None:
+        return ITEM_TRANSIENT if name is None else ITEM_PIN_NAME
+    if isinstance(pin, bool):
+        return ITEM_PIN | ITEM_TRANSIENT if pin else 0
+    if pin == "name" and name is not None:
+        return ITEM_PIN_NAME
+    raise InvalidArgumentError(f'pin is {pin!r}, not True, False or, with a name, "name"', store)
 
 
 def _deadline(timeout: float | None, begin: float) -> float:

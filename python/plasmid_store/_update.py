@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import copy
 import inspect
 import math
 import time
-import warnings
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
+
+import numpy as np
 
 from ._arrow import Stream
 from ._encoder import Encoder
@@ -19,6 +21,7 @@ from ._ref import ObjectRef, RefOwner
 from ._session import Session
 from ._write import put
 from .errors import InvalidArgumentError, PlasmidError, TimedOutError
+from .types import undefined
 
 # These match TURN_MS and UPDATE_RETRY_MS in src/store/timeouts.ts, which explains them.
 _WASTED_S, _PATIENCE_S, _SLACK_S, _POLL_MS = 0.001, 0.05, 0.05, 10
@@ -44,22 +47,17 @@ class Update:
     def run(self, change: Callable[[Any], Any], default: Any) -> Any:
         pool = self._pool
         wasted, lost_turns = 0.0, 0
+        consumed: dict[int, tuple[object, Stream]] = {}
         try:
             while wasted < _RETRY_S or lost_turns < _MAX_LOST_TURNS:
                 pool.run(self._wait, 0 if wasted >= _WASTED_S else _PATIENCE_S)
                 begin = time.monotonic()
                 contents, owner = pool.run(self._read)
-                old = default if contents is None else self._decode(contents)
-                value = _checked(change(old))
-                if value is None and old is not None:
-                    warnings.warn(
-                        f"the function that updates {self._name!r} in the store {pool.name!r} "
-                        "returned None, which replaces the value: is a `return` missing?",
-                        RuntimeWarning,
-                        stacklevel=3,
-                    )
+                old = _fresh(default) if contents is None else self._decode(contents)
+                value = self._checked(change(old))
                 del contents, old  # their arrays would keep the old version from being spilled
                 encoder = self._new_encoder()
+                encoder.consumed = consumed
                 stored = pool.run(self._put, encoder, encoder.encode(value), owner)
                 if stored is not None:
                     return (
@@ -77,6 +75,19 @@ class Update:
             "the function, and let the other writers use update instead of put",
             pool.name,
             repr(self._name),
+        )
+
+    def _checked(self, value: Any) -> Any:
+        if value is None or value is undefined:
+            what = f"{value}: return the new or the old value. To store {value}, use put"
+        elif inspect.isawaitable(value):
+            what = "an awaitable: pass a plain one"
+            if inspect.iscoroutine(value):
+                value.close()
+        else:
+            return value
+        raise InvalidArgumentError(
+            f"the function of an update returned {what}", self._pool.name, repr(self._name)
         )
 
     def _wait(self, session: Session, patience: float) -> None:
@@ -123,9 +134,7 @@ class Update:
             return value
 
 
-def _checked(value: Any) -> Any:
-    if not inspect.isawaitable(value):
-        return value
-    if inspect.iscoroutine(value):
-        value.close()
-    raise InvalidArgumentError("the function of an update returned an awaitable: pass a plain one")
+def _fresh(default: Any) -> Any:
+    """The function may modify its argument, and the next attempt must not see that."""
+    is_mutable = isinstance(default, (list, dict, set, tuple, bytearray, np.ndarray))
+    return copy.deepcopy(default) if is_mutable else default

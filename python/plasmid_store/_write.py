@@ -14,7 +14,8 @@ import numpy as np
 from ._arrow import Stream
 from ._directory import memory_limit
 from ._encoder import Encoder
-from ._library import ITEM_RAW, SLOT_MAY_BE_DEAD, Item, bytes_at, core
+from ._library import ITEM_RAW, ITEM_TRANSIENT, SLOT_MAY_BE_DEAD, Item, bytes_at, core
+from ._named_objects import describe_names
 from ._ref import ObjectRef
 from ._session import (
     CONFLICT,
@@ -28,7 +29,7 @@ from ._session import (
     Session,
     name_bytes,
 )
-from .errors import StoreFullError
+from .errors import StoreFullError, TableFullError
 
 _SHORTAGES = {STORE_FULL: (0,), SPILL_LIMIT: (1,), TABLE_FULL: (2,)}
 """Maps an out-of-space error to the resource that ran out (0: memory, 1: disk, 2: table slots), as
@@ -59,7 +60,7 @@ def put(
     The handle that keeps the object alive is the last item of `session.holds`. An update of a
     value without buffers or refs gets none. Returns no words if the condition does not hold.
     """
-    is_plain = not (encoder.buffers or encoder.refs or flags or name is not None)
+    is_plain = flags == ITEM_TRANSIENT and not (encoder.buffers or encoder.refs)
     if is_plain and session.fits(len(message)):
         session.write_data(message)
         code, words = session.acquire(Session.token, core.put_small, len(message)), session.ref()
@@ -87,7 +88,7 @@ def _retry(
     stats = session.stats()
     # Copy the caller's arrays, because finalizers and other threads may change them while this put
     # waits for space.
-    if size <= stats.capacity or stats.spill_folders:
+    if size <= stats.capacity or stats.spill_directories:
         encoder.buffers = [data.copy() for data in encoder.buffers]
     words: tuple[int, ...] = ()
 
@@ -192,9 +193,11 @@ def _reclaim(session: Session, attempt: Callable[[], int], size: int, timeout: f
             break
         had_other_writers = _has_other_writers(session)
         code = _spill(session, attempt, attempt(), size)
-    if code != STORE_FULL:
+    if code not in (STORE_FULL, TABLE_FULL):
         return code
     what = session.cause(code).split(". ")[0].rstrip(".")
+    if code == TABLE_FULL:
+        raise TableFullError(what + describe_names(session, by_count=True), session.name)
     stats = session.stats()
     what += f": {size:,} bytes requested, {stats.largest:,} is the largest free extent"
     free, needed = stats.capacity - stats.used, size + _MAX_PADDING
@@ -203,7 +206,7 @@ def _reclaim(session: Session, attempt: Callable[[], int], size: int, timeout: f
         what += f' ({free:,} are free but fragmented; a capacity of "{enough}MiB" would be enough)'
     if session.acquire(Session.nothing, core.spill, size) == SPILL:
         what += f", and spilling fails: {session.cause(SPILL)}"
-    raise StoreFullError(what, session.name)
+    raise StoreFullError(what + describe_names(session, by_count=False), session.name)
 
 
 def _has_other_writers(session: Session) -> bool:

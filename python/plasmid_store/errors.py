@@ -12,6 +12,14 @@ class PlasmidError(Exception):
         return _unpickled, (type(self), self.args, self.__dict__)
 
 
+class PlasmidWarning(RuntimeWarning):
+    """Reports a result that is right, but unusual. `code` is the same as in Bun."""
+
+    def __init__(self, what: str, code: str = "") -> None:
+        super().__init__(f"[{code}] {what}" if code else what)
+        self.code = code
+
+
 def _unpickled(
     kind: type[PlasmidError], args: tuple[str, ...], attributes: dict[str, object]
 ) -> PlasmidError:
@@ -80,31 +88,40 @@ class FreedError(StoreError):
 
 
 class ObjectLostError(StoreError):
-    """The object is not in the store: it was evicted or aborted, or it never existed."""
+    """The object is not in the store: nothing held it, it was aborted, or it never existed."""
 
     code = "ERR_PLASMID_LOST"
-    advice = "Put the object again. A ref, a pin or a container keeps it in the store."
+    advice = (
+        "Put it again, and keep its ref or give it a name. The string of a ref does not hold its "
+        "object, unless it is from ref.export()."
+    )
 
 
 class StoreFullError(StoreError):
     """The object does not fit, even after evicting and spilling everything possible."""
 
     code = "ERR_PLASMID_STORE_FULL"
-    advice = "Drop refs and arrays, unpin or free objects, or create the store with more capacity."
+    advice = (
+        "Drop refs and arrays, free named objects or put them with pin=False, or create the store "
+        "with more capacity."
+    )
 
 
 class TableFullError(StoreError):
     """The store has reached its maximum number of objects, and none can be evicted."""
 
     code = "ERR_PLASMID_TABLE_FULL"
-    advice = "Drop refs, or create the store with a larger max_objects."
+    advice = (
+        "Drop refs, free named objects or put them with pin=False, or create the store with a "
+        "larger max_objects."
+    )
 
 
 class ClientsFullError(StoreError):
     """The store has reached its maximum number of clients."""
 
     code = "ERR_PLASMID_CLIENTS_FULL"
-    advice = "Close the store in other processes, or create it with a larger max_clients."
+    advice = "Close it in another process, or destroy it and create it with a larger max_clients."
 
 
 class LockTimeoutError(StoreError):
@@ -115,17 +132,15 @@ class LockTimeoutError(StoreError):
 
 
 class BadSegmentError(StoreError):
-    """The file is not a valid store."""
+    """The file is not a valid store, or its owner, mode or directory is unsafe."""
 
     code = "ERR_PLASMID_BAD_SEGMENT"
-    advice = "Check the file, and remove it if it does not belong there."
 
 
 class VersionError(StoreError):
-    """The store was created by an incompatible version, or is open in one."""
+    """The store or the native library belongs to an incompatible release."""
 
     code = "ERR_PLASMID_VERSION"
-    advice = "Use one version of plasmid everywhere."
 
 
 class StoreDestroyedError(StoreError):

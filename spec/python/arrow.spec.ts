@@ -7,6 +7,7 @@ import { root } from "../../scripts/paths.ts";
 import { tableOf, useArrow } from "../../src/arrow/index.ts";
 import { fromArrow, loadArrow, StoredStream, toArrow } from "../../src/formats/arrow.ts";
 import { Store } from "../../src/index.ts";
+import { fileOf } from "../arrow/support.ts";
 import { output } from "../cli/plasmid.ts";
 import { TestServer } from "../server/client.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
@@ -222,6 +223,18 @@ for i in range(${values.length}):
     ...good.map(([, rows]) => rows),
     ...damaged.map(() => expect.stringMatching(/^\$\.table: corrupt Arrow table: /)),
   ]);
+});
+
+arrowTest("a table that pyarrow does not support is not called corrupt", async () => {
+  const store = freshStore();
+  store.put(new StoredStream(new Uint8Array(fileOf("polars-int128.arrow"))), { name: "wide" });
+  const program = `${OPEN}
+try:
+    store.get("wide")
+except DecodeError as error:
+    say(str(error).splitlines()[0])
+`;
+  expect(await runPython(program, store.name, WITH_ARROW)).toMatch(/not support.*64 bits.*with another type/);
 });
 
 arrowTest("putting a table snapshots each batch, spills, and survives errors and interrupts", async () => {

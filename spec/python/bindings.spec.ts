@@ -5,13 +5,13 @@ import { python, pythonTest, runPython } from "./python.ts";
 
 test.skipIf(python === undefined || COMPILER === null)("struct layouts and constants match plasmid.h", async () => {
   const program = `
-import ctypes, json, struct
+import ctypes, json, re, struct
 from plasmid_store import _encoder, _library, _session
 
 values = {"PLASMID_BUFFER_BYTES": _encoder.BUFFER_BYTES}
 for kind in vars(_library).values():
     if isinstance(kind, type) and issubclass(kind, ctypes.Structure):
-        c_name = "plasmid_" + kind.__name__.lower()
+        c_name = "plasmid" + re.sub("(?=[A-Z])", "_", kind.__name__).lower()
         values[f"sizeof({c_name})"] = ctypes.sizeof(kind)
         for field, _ in kind._fields_:
             values[f"offsetof({c_name}, {field})"] = getattr(kind, field).offset

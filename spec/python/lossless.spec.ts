@@ -116,26 +116,50 @@ arrowTest(
   },
 );
 
-pythonTest("a subclass whose attributes are lost causes a warning", async () => {
-  const program = `
-import tempfile, warnings
+pythonTest("a subclass is refused if its base type would lose some of it", async () => {
+  const classes = `
+import collections, datetime, tempfile
 class Quantity(np.ndarray):
     pass
 class Tagged(list):
-    __slots__ = ("tag",)
+    __slots__ = ("__tag", "__weakref__")
 class Plain(bytes):
     pass
-length = np.ones(2).view(Quantity)
-length.unit = "km"
-store = Store.open(name)
-with warnings.catch_warnings(record=True) as caught, tempfile.TemporaryFile() as file:
-    store.put([length, Tagged(), Plain(b"a"), np.memmap(file, shape=1), BigInt(1)])
-for warning in caught:
-    say(warning.message)
+class Precise(datetime.datetime):
+    __slots__ = ("nanosecond",)
+class Multi(dict):
+    def items(self):
+        return [(key, values[0]) for key, values in dict.items(self)]
+class Ordered(collections.OrderedDict):
+    pass
+def given(value, **attributes):
+    for key, each in attributes.items():
+        setattr(value, key, each)
+    return value
 `;
-  expect((await runPython(program, freshStore().name)).split("\n")).toEqual(
-    ["Quantity", "Tagged"].map(name => `${name} is stored without its attributes: store them separately`),
-  );
+  const lost = "has attributes of its own, which would be lost";
+  await expectRefused(classes, {
+    "[given(np.ones(2).view(Quantity), unit='km')]": `$[0]: Quantity ${lost}`,
+    "given(Tagged(), _Tagged__tag=1)": `Tagged ${lost}`,
+    "given(Plain(b'a'), encoding='utf-16')": `Plain ${lost}`,
+    "given(Precise.now(datetime.timezone.utc), nanosecond=1)": `Precise ${lost}`,
+    "given(collections.OrderedDict(), label=1)": `OrderedDict ${lost}`,
+    "Multi(a=[1, 2])": "Multi holds other data than its items() show",
+    "np.ones((1, 1)).view(np.matrix)": "store numpy.asarray(value)",
+    "[Tagged([1]), Ordered(a=1), collections.Counter('a'), BigInt(1)]": "stored [[1], {'a': 1}, {'a': 1}, BigInt(1)]",
+    "[Plain(b'a'), np.ones(1).view(Quantity), np.memmap(tempfile.TemporaryFile(), shape=1)]": "stored [array([97]",
+  });
+});
+
+pythonTest("arguments that would be misread are refused", async () => {
+  const program = `
+for call in [lambda: Store.open(name).wait("ab", timeout=0), lambda: Store.open(name, full_timeout=float("nan"))]:
+    try:
+        call()
+    except InvalidArgumentError as error:
+        say(str(error).partition(":")[0])
+`;
+  expect(await runPython(program, freshStore().name)).toBe("Targets is 'ab'\nFull_timeout is nan");
 });
 
 pythonTest("limits that need more than 32 bits are refused, not truncated", async () => {

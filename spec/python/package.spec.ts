@@ -3,14 +3,14 @@ import { cpSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { version } from "../../package.json";
 import { builtLibrary, root } from "../../scripts/paths.ts";
-import { hostTarget, packagedName } from "../../src/native/platform.ts";
+import { packagedName } from "../../src/native/platform.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { python, pythonTest } from "./python.ts";
 
 cleanUpAfterEach();
 
-const host = packagedName(hostTarget());
+const host = packagedName();
 
 /** Runs a command, and returns its exit code and output. */
 function run(command: string[], cwd: string, env: Record<string, string> = {}) {

@@ -3,6 +3,7 @@ import { existsSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { Store } from "../../src/index.ts";
+import { ExportFlag } from "../../src/native/code.ts";
 import type { Tensor } from "../../src/tensor/index.ts";
 import { cleanUpAfterEach, collected, directory, freshName, freshStore } from "../store/fresh.ts";
 import { removeFoldersAfterEach, spillFolder } from "../store/spill-folder.ts";
@@ -14,7 +15,7 @@ removeFoldersAfterEach();
 
 pythonTest("names, refs and pins work the same in Python and JavaScript", async () => {
   const store = freshStore();
-  const ref = store.put({ from: "Bun" });
+  using ref = store.put({ from: "Bun" });
   store.put([ref, new Float64Array(10_000).fill(2)], { name: "list", pin: true });
   const program = `
 store = Store.open(name)
@@ -291,7 +292,7 @@ pythonTest("a full store evicts objects, then moves arrays to private memory, an
   const program = `
 store = Store.open(name)
 for i in range(40):
-    store.put(np.full(500_000, i, np.uint8))
+    store.put(np.full(500_000, i, np.uint8), pin=False)
 arrays = [store.get(store.put(np.full(3_000_000, i, np.uint8))) for i in range(8)]
 say([int(array[-1]) for array in arrays])
 refs = []
@@ -320,7 +321,7 @@ pythonTest("objects on disk are restored, in place or as a copy", async () => {
   expect(store.stats().spilled).toBeGreaterThan(5);
   const program = `
 store = Store.open(name)
-assert store.stats()["spill_directories"] == store.stats()["spill_folders"] == 1
+assert store.stats()["spill_directories"] == 1
 arrays = [store.get(store.parse(text)) for text in arguments]
 say([int(array[-1]) for array in arrays])
 `;
@@ -353,7 +354,7 @@ pythonTest("Python's defaults yield, and a store adopts what Python states", asy
   await runPython("Store.open(name)", name);
   const store = freshStore({ capacity: "2MiB" }, name);
   const { stderr } = await endPython("Store.open(name, max_objects=100); Store.open(name, max_objects=200)", name);
-  expect(stderr).toMatch(/RuntimeWarning.*maxObjects is 100, not 200/);
+  expect(stderr).toMatch(/PlasmidWarning: \[PLASMID_NOT_ADOPTED\].*maxObjects is 100, not 200/);
   expect(store.stats()).toMatchObject({ capacity: 2 ** 21, maxObjects: 100 });
 });
 
@@ -449,9 +450,11 @@ pythonTest("the example of the Python README runs", async () => {
   expect(store.peek<{ rows: Tensor }>("latest")!.rows.shape).toEqual([1000, 64]);
 });
 
-pythonTest("refs that an exited process serialized to JSON do not fill the store for Python", async () => {
+pythonTest("the weak pins that JSON refs left in a store of 0.8 do not fill the store for Python", async () => {
   const store = freshStore({ capacity: "1MiB" });
-  for (let i = 0; i < 10; i++) JSON.stringify(store.put(new Uint8Array(100_000)));
+  const { segment } = store.internals;
+  for (let i = 0; i < 10; i++)
+    segment.check(segment.byRef.export(store.put(new Uint8Array(100_000)), ExportFlag.SHARED, 0));
   store.close();
   const program = "say(Store.open(name).put(np.zeros(100_000)) is not None)";
   expect(await runPython(program, store.name)).toBe("True");

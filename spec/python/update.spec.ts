@@ -8,7 +8,7 @@ pythonTest("update stores the result of a function, keeps the pin, and changes n
   const store = freshStore();
   const program = `
 store = Store.open(name)
-assert store.update("n", lambda old: [old]) == [None]
+assert store.update("n", lambda old: [old], pin=False) == [None]
 store.pin("n")
 calls = []
 def racing(old):
@@ -34,11 +34,16 @@ for target, change, kind in [
         raise AssertionError(kind)
     except kind:
         pass
-import warnings
-with warnings.catch_warnings(record=True) as caught:
-    warnings.simplefilter("always")
-    assert [store.update("other", lambda old: None) for _ in range(2)] == [None, None]
-assert ["returned None" in str(each.message) for each in caught] == [True]
+store.put([1], name="cart", pin=True)
+for target in ["cart", "unbound"]:
+    for change in [lambda old: old.append(2), lambda old: undefined]:
+        try:
+            store.update(target, change, default=[])
+            raise AssertionError(target)
+        except InvalidArgumentError as error:
+            assert "return the new or the old value" in str(error)
+assert store.get("cart") == [1] and not store.exists("unbound")
+store.free("cart")
 store.free("other")
 
 for _ in range(30):
@@ -48,6 +53,39 @@ assert rows[0] == 30 and not rows.flags.writeable
   await runPython(program, store.name);
   const objects = [...store.objects()].map(({ name, pins, pinned }) => [name, [pins, pinned.byName]]);
   expect([store.peek("n"), Object.fromEntries(objects)]).toEqual([11, { n: [1, false], rows: [1, true] }]);
+});
+
+/** Makes an update lose twice. Its first and third attempts find the name unbound. */
+const RETRIED = `
+store = Store.open(name)
+attempts = []
+def retried(change, **options):
+    def losing(old):
+        attempts.append(1)
+        if len(attempts) == 1:
+            store.put(0, name="n", pin=True)
+        elif len(attempts) == 2:
+            store.free("n")
+            return 0
+        return change(old)
+    store.update("n", losing, pin=True, **options)
+    assert len(attempts) == 3
+    return store.get("n")
+`;
+
+pythonTest("each attempt of an update gets its own copy of the default", async () => {
+  const program = `
+default = {"items": []}
+say([retried(lambda old: old["items"].append(1) or old, default=default), default])`;
+  expect(await runPython(RETRIED + program, freshStore().name)).toBe("[{'items': [1]}, {'items': []}]");
+});
+
+arrowTest("an update stores all rows of a reader that an earlier attempt has consumed", async () => {
+  const program = `
+import pyarrow as pa
+reader = pa.table({"a": [1, 2, 3]}).to_reader()
+say(retried(lambda old: reader).num_rows)`;
+  expect(await runPython(RETRIED + program, freshStore().name, WITH_ARROW)).toBe("3");
 });
 
 pythonTest("no update of Python's threads or of Bun is lost, and a slow one finishes", async () => {

@@ -158,6 +158,75 @@ store.put({
   expect(describeValue(store.peek("types"))).toEqual(describeValue(expected));
 });
 
+pythonTest("long lists that are written in bulk are read like those written one by one", async () => {
+  const store = freshStore();
+  const program = `
+from plasmid_store import _packing
+from plasmid_store._encoder import Encoder
+
+store = Store.open(sys.argv[1])
+rows = lambda make, count=70: [make(i) for i in range(count)]
+shared, own = [1], {"a": 0, "b": 0}
+linked = rows(lambda i: {"id": i, "next": None, "all": None})
+for i, row in enumerate(linked):
+    row["next"], row["all"] = linked[(i + 1) % 70], linked
+later = rows(lambda i: {"a": i, "b": rows(lambda j: {"x": j, "y": [j]})})
+deep = rows(lambda i: {"a": i, "b": rows(str)})
+for _ in range(119):
+    deep = [deep]
+bulk = {
+    "times": rows(lambda i: (-1) ** i * (2**53 - 1 - i)),
+    "whole floats": rows(lambda i: [-0.0, 1.0, 0.5, float("inf")][i % 4]),
+    "strings": rows(lambda i: "é€" * i),
+    "long strings": rows(lambda i: "x" * (190 + i if i else 0xFFFE)),
+    "sets": [set(range(70)), set(rows(str)), set(rows(lambda i: 2**40 + i))],
+    "records": rows(lambda i: {"id": i, "s": str(i), "f": i / 2, "ok": i > 3, "o": {"x": i, "y": None}}),
+    "odd keys": rows(lambda i: {"__proto__": i, "7": i, "": i, "é": i}),
+    "objects in records": [rows(lambda i: {"l": shared, "b": b"x", "t": (), "m": {1: i}}), shared],
+    "linked records": linked,
+    "records used again": [later, later[3], later[69]["b"][69]["y"]],
+    "deep": deep,
+}
+single = {
+    "bigints": rows(lambda i: 2**53 - i),
+    "not all floats": rows(lambda i: i if i == 40 else i / 2),
+    "surrogates": [rows(lambda i: "😀"), rows(lambda i: "\\ud83d"), rows(lambda i: {"\\ud83d": 1, "b": 2})],
+    "a longer string": rows(lambda i: "x" * (0xFFFF if i == 9 else 1)),
+    "other keys": [rows(lambda i: {"a": 1, "b": 2} if i != 9 else odd) for odd in ({"b": 2, "a": 1}, {"a": 1})],
+    "too few keys": [rows(lambda i: {}), rows(lambda i: {"a": i})],
+    "other types of keys": rows(lambda i: {1: i, 2: i}),
+    "a record twice": [dict(own)] * 70,
+    "a record used before": [own, rows(lambda i: dict(own) if i else own)],
+}
+for name, value in {**bulk, **single}.items():
+    _packing.MIN_PACKED_LENGTH = 64
+    store.put(value, name=f"{name}/bulk")
+    message = Encoder().encode(value)
+    _packing.MIN_PACKED_LENGTH = 10**9
+    store.put(value, name=f"{name}/single")
+    plain = Encoder().encode(value)
+    assert (message != plain) == (name in bulk) or name == "whole floats", name
+    if name != "sets":
+        assert Encoder().encode(store.get(f"{name}/bulk")) == Encoder().encode(store.get(f"{name}/single")), name
+    assert name == "linked records" or store.get(f"{name}/bulk") == store.get(f"{name}/single"), name
+    print(name)
+
+_packing.MIN_PACKED_LENGTH = 64
+try:
+    store.put({"rows": rows(lambda i: {"a": i, "b": {"c": i, "d": [object()] if i == 9 else 0}})})
+except EncodeError as error:
+    print(str(error).split(":")[0])
+`;
+  const names = (await runPython(program, store.name)).trim().split("\n");
+  expect(names.pop()).toBe("$.rows[9].b.d[0]");
+  expect(names).toHaveLength(20);
+  for (const name of names)
+    expect([name, describeValue(store.peek(`${name}/bulk`))]).toEqual([
+      name,
+      describeValue(store.peek(`${name}/single`)),
+    ]);
+});
+
 pythonTest("tuples, frozensets and bytes remain keys of dicts and members of sets", async () => {
   const program = `
 store = Store.open(name)

@@ -95,7 +95,8 @@ print([at for at, (layered, plain) in enumerate(cases) if repr(list(answers(laye
 
 pythonTest("get reads the parts, which stay until the collection is dropped", async () => {
   const store = freshStore();
-  const shop = { catalog: newCatalog(), rows: SharedList.from(range(3000, ROWS["frozen rows"])), ref: store.put(7) };
+  using ref = store.put(7);
+  const shop = { catalog: newCatalog(), rows: SharedList.from(range(3000, ROWS["frozen rows"])), ref };
   store.put(shop, { name: "shop", pin: "name" })[Symbol.dispose]();
   const program = `
 shop = store.peek("shop")
@@ -153,7 +154,7 @@ with Store.open(arguments[0]) as other:
   const copies = [...store.peek<Catalog[]>("shared")!, other.peek<Catalog>("copied")!, other.peek<Catalog>("pickled")!];
   for (const copy of copies) expect([tableCount(copy), ...copy]).toEqual([tableCount(catalog), ...catalog]);
   expect(other.peek(other.put(copies[2]!.without(["sku-0"])))!.size).toBe(2998);
-  // The tail is no part. An earlier release must be able to tell from the envelope that it cannot read these.
+  // The tail is no part. A collection of version 2 has an envelope even without parts.
   using messages = openMessages(store.name, { directory });
   const partsOf = (name: string) => envelopeOf(messages.peek<EncodedValue>(name)!.inband)?.parts;
   expect([partsOf("shared"), partsOf("rows")]).toEqual([range(2 * (tableCount(catalog) - 1), i => i), []]);
