@@ -2,7 +2,6 @@
 import { randomBytes } from "node:crypto";
 import { RedisClient } from "bun";
 import { Directory } from "../../src/cluster/directory/directory.ts";
-import { PROTOCOL_VERSION } from "../../src/cluster/link/protocol.ts";
 import { RedisServer } from "../peers/redis.ts";
 import { directory, times } from "../run/bench.ts";
 import { report, withinBudget } from "../run/report.ts";
@@ -15,7 +14,7 @@ const WARM_UP_MS = 3000;
 
 function join(url: string): Promise<Directory> {
   const id = randomBytes(8).toString("hex");
-  const record = { id, epoch: id, name: id, address: "http://127.0.0.1:7420", version: PROTOCOL_VERSION };
+  const record = { id, epoch: id, name: id, address: "http://127.0.0.1:7420" };
   return Directory.connect({ url, cluster: "perf", node: { ...record, capacity: 2 ** 30, used: 0, state: "active" } });
 }
 

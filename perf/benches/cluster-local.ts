@@ -20,7 +20,8 @@ await reportPuts();
 async function reportGets(): Promise<void> {
   const value = { id: 1, name: "a" };
   const { store } = node;
-  const arrived = refOn(home.store.put(value), store);
+  using original = home.store.put(value);
+  const arrived = refOn(original, store);
   const local = store.put(value);
   await store.get(arrived);
   const repeat = (ref: typeof local) => async (count: number) => {
@@ -71,7 +72,6 @@ async function reportPuts(): Promise<void> {
     measured: exactly(during),
     limit: { what: "without puts", measured: exactly(before) },
     // The periodic commands vary this much. One command per put would be thousands of times more.
-    goal: 0.67,
   });
 }
 

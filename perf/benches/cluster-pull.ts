@@ -41,7 +41,6 @@ report({
   measured: sampleOf(rates.pull),
   limit: { what: "raw TCP", measured: sampleOf(rates.raw) },
   ratio,
-  goal: 0.8,
 });
 for (const [side, mib] of Object.entries(extra))
   report({ what: `extra memory of the ${side} during that pull`, unit: "MiB", ...withinBudget(16, exactly(mib)) });

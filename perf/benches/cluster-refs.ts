@@ -32,5 +32,4 @@ for (let round = 0; round < WARM_UPS + times(40, 10); round++) {
 report({
   what: "refs of a list of 10,000 objects on another node",
   ...against("the same get on that node", "/s", rates.remote, rates.local),
-  goal: 0.006,
 });

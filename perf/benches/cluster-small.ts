@@ -100,7 +100,6 @@ for (const [i, { what }] of MODES.entries()) {
     measured: sampleOf(pulls),
     limit: { what: "a WebSocket that returns 1 KiB", measured: sampleOf(echoes) },
     ratio,
-    goal: 0.6,
     note: `the same echo through a second process reaches ${formatNumber(sampleOf(quotients(relays, echoes)).median)} of it`,
   });
 }

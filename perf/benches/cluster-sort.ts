@@ -50,5 +50,4 @@ report({
 report({
   what: "a server's peak private memory in a sort of twice that size",
   ...against("its peak in that sort", "MiB", peaksOf(doubled), peaksOf(spilling)),
-  goal: 0.8,
 });

@@ -35,7 +35,6 @@ for (const mode of MODES) {
     what: `empty tasks on another node, ${mode.what}`,
     ...against("local tasks in a server's pool", "/s", rates.remote, rates.local),
     ...(mode.size === 1 && { calls: { own: latencyOf(ns.remote), peer: latencyOf(ns.local) } }),
-    goal: mode.size === 1 ? 0.3 : undefined,
   });
 }
 

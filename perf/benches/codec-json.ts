@@ -1,5 +1,4 @@
-/** Compares our codec with JSON on all data sets from npm. The goals are for the median set and for the worst. */
-import { JSON_MEDIAN_GOALS, NPM_GOALS } from "../codec/goals.ts";
+/** Compares our codec with JSON on all data sets from npm. It reports the median set and the worst. */
 import { NPM_DATA } from "../codec/npm-data.ts";
 import { headToHead, pairsOf } from "../codec/spawn.ts";
 import { report } from "../run/report.ts";
@@ -8,7 +7,7 @@ import { exactly, sampleOf } from "../stats/sample.ts";
 const sets = [];
 for (const name of Object.keys(NPM_DATA)) sets.push({ name, outcome: await headToHead(name, "plasmid", "JSON") });
 
-for (const [side, direction] of (["encode", "decode"] as const).entries()) {
+for (const direction of ["encode", "decode"] as const) {
   const speeds = sets
     .map(({ name, outcome }) => ({
       name,
@@ -20,13 +19,11 @@ for (const [side, direction] of (["encode", "decode"] as const).entries()) {
     ...common,
     what: `${direction}, the median of ${sets.length} sets from npm`,
     measured: sampleOf(speeds.map(({ speed }) => speed)),
-    goal: JSON_MEDIAN_GOALS[side],
     note: speeds.map(({ name, speed }) => `${name} ${speed.toFixed(2)}`).join(", "),
   });
   report({
     ...common,
     what: `${direction}, the worst of ${sets.length} sets from npm`,
     measured: exactly(speeds[0]!.speed),
-    goal: NPM_GOALS.JSON![side],
   });
 }

@@ -1,12 +1,11 @@
 /**
  * Compares our codec with each competing serializer (peer) on one data set. Each comparison runs in several fresh
  * processes, because timings vary more between processes than between rounds. Only one process is used in a quick run,
- * or if there is no speed goal against the peer.
+ * or against a minor peer.
  */
 import { join } from "node:path";
 import { findPython } from "../../scripts/tools/python.ts";
 import { DATA } from "../codec/data.ts";
-import { GOALS, type Goals, NPM_GOALS, TREE_GOALS } from "../codec/goals.ts";
 import type { Outcome } from "../codec/head-to-head.ts";
 import { COPIES, PEERS, TEXT_PEERS } from "../codec/implementations.ts";
 import { NPM_DATA } from "../codec/npm-data.ts";
@@ -20,10 +19,9 @@ const PROCESSES = times(3, 1);
 const QUICK = { PLASMID_PERF_QUICK: "1" };
 const PLAIN = "plasmid";
 const WITHOUT_IDENTITY = "plasmid, without identity";
+const MAIN_PEERS = ["msgpackr", "bun:jsc", "JSON"];
 const RECORDS = "msgpackr, records";
 const REUSED_BUFFER = "plasmid, into a kept buffer";
-/** The required speed-up of out-of-band buffers over Python's pickle 5. */
-const OUT_OF_BAND_GOALS = { encode: 21, decode: 11.7 };
 const OUT_OF_BAND = "plasmid, out of band";
 
 /** The name of a dummy competitor that does nothing, used to measure our codec alone. */
@@ -32,24 +30,23 @@ const NO_PEER = "nobody";
 const data = process.argv[2]!;
 const { about, binaryOnly = false } = (NPM_DATA[data] ?? DATA[data])!;
 if (data in NPM_DATA) {
-  for (const [peer, goals] of Object.entries(NPM_GOALS)) await compare(PLAIN, peer, goals);
-  await compare(WITHOUT_IDENTITY, RECORDS, TREE_GOALS);
+  for (const peer of MAIN_PEERS) await compare(PLAIN, peer);
+  await compare(WITHOUT_IDENTITY, RECORDS);
 } else {
   for (const peer of Object.keys(PEERS)) {
     if (COPIES.includes(peer) || peer === RECORDS) continue;
-    // A quick run skips the serializers against which there is no speed goal.
-    if (!quick || peer in GOALS) await compare(PLAIN, peer, GOALS[peer]?.[data]);
+    const isMinor = !MAIN_PEERS.includes(peer);
+    if (!quick || !isMinor) await compare(PLAIN, peer, isMinor);
   }
 }
 if (data === "typed-arrays") {
-  await compare(PLAIN, "copy, fresh", [0.9, 0.9]);
-  await compare(REUSED_BUFFER, "copy, warm", [0.9]);
+  await compare(PLAIN, "copy, fresh");
+  await compare(REUSED_BUFFER, "copy, warm");
   await comparePickle();
 }
 
-async function compare(ours: string, peer: string, goals: Goals = []): Promise<void> {
+async function compare(ours: string, peer: string, isQuick = false): Promise<void> {
   const outcomes: Outcome[] = [];
-  const isQuick = goals.length === 0 && !(peer in GOALS);
   const variant = ours.slice(PLAIN.length);
   if (binaryOnly && TEXT_PEERS.includes(peer)) {
     const side = { what: `${peer} (skipped: text format)`, measured: exactly(Number.NaN) };
@@ -64,7 +61,7 @@ async function compare(ours: string, peer: string, goals: Goals = []): Promise<v
     report({ what: about, unit: "µs", measured: exactly(Number.NaN), limit: side });
     return;
   }
-  for (const [side, direction] of (["encode", "decode"] as const).entries()) {
+  for (const direction of ["encode", "decode"] as const) {
     const pairs = pairsOf(outcomes, direction);
     // A warm copy has no counterpart to decoding.
     if (pairs.length === 0 || (peer === "copy, warm" && direction === "decode")) continue;
@@ -76,13 +73,12 @@ async function compare(ours: string, peer: string, goals: Goals = []): Promise<v
       measured: sampleOf(pairs.map(([mine]) => mine / 1000)),
       limit: { what: peer, measured: sampleOf(pairs.map(([, theirs]) => theirs / 1000)) },
       ratio,
-      goal: goals[side],
       ...(direction === "encode" && { note: `${first.bytes[0]} bytes; ${peer} ${first.bytes[1]}` }),
     });
   }
   if (data in NPM_DATA && peer.startsWith("msgpackr")) {
     const limit = { what: peer, measured: exactly(first.bytes[1]) };
-    report({ what: `${about}, size${variant}`, unit: "bytes", measured: exactly(first.bytes[0]), limit, goal: 1 });
+    report({ what: `${about}, size${variant}`, unit: "bytes", measured: exactly(first.bytes[0]), limit });
   }
 }
 
@@ -107,7 +103,6 @@ async function comparePickle(): Promise<void> {
         what: theirs === null ? "pickle 5: no python3 with numpy here" : "pickle 5",
         measured: theirs ?? exactly(Number.NaN),
       },
-      goal: OUT_OF_BAND_GOALS[direction],
     });
   }
 }

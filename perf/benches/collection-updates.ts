@@ -1,7 +1,6 @@
 /**
  * Changes 100 random records of 1,000,000 and publishes them, 1,000 times, in a SharedMap and in lmdb-js transactions.
  * The mean includes the merges, and the copy of the base that the first update makes. The two alternate every 50 updates.
- * Then it does the same with single larger records.
  */
 import { join } from "node:path";
 import { do_not_optimize } from "mitata";
@@ -23,13 +22,12 @@ type Changes = [string, Row][];
 const CHANGES = 100;
 const UPDATES = 1000;
 const UPDATES_PER_TURN = 50;
-const LARGE_RECORDS = 2000;
 const LOOKUPS = 1 << 20;
 
 const entries = await DATA_SETS.products!.load();
 const fresh = SharedMap.from(entries);
 const store = newStore({ capacity: "1GiB" });
-const db = await openLmdb("updates", entries);
+const db = await openLmdb();
 const random = randomFrom(3);
 const pick = () => entries[Math.floor(random() * entries.length)]!;
 
@@ -51,13 +49,12 @@ report({
 });
 await lookUp();
 await db?.close();
-for (const kilobytes of [6, 20]) await changeLargeRecords(kilobytes);
 destroyStore(store);
 
-async function openLmdb(name: string, rows: typeof entries) {
-  const place = { store, path: join(directory, name) };
+async function openLmdb() {
+  const place = { store, path: join(directory, "updates") };
   try {
-    await TABLES.lmdb.build(place, rows);
+    await TABLES.lmdb.build(place, entries);
     return (await lmdbOpener(place))();
   } catch (error) {
     if (error instanceof NotInstalled) return undefined;
@@ -96,32 +93,6 @@ async function round(): Promise<{ ms: number; lmdbMs: number; growth: number; pe
   }
   const growth = ((await usedAfterCollection()) - fresh.byteLength) / UPDATES;
   return { ms: ms / UPDATES, lmdbMs: lmdbMs / UPDATES, growth, peak: peak / fresh.byteLength };
-}
-
-async function changeLargeRecords(kilobytes: number): Promise<void> {
-  const text = "x".repeat(kilobytes * 1000);
-  const rows: Changes = entries.slice(0, LARGE_RECORDS).map(([key, row]) => [key, { ...row, text }]);
-  const peer = await openLmdb(`updates-${kilobytes}`, rows);
-  store.put(SharedMap.from(rows), { name: "catalog", replace: true, pin: "name" })[Symbol.dispose]();
-  await usedAfterCollection();
-  const means = { ms: [] as number[], lmdbMs: [] as number[] };
-  for (let i = 0; i < times(5, 1); i++) {
-    let [ms, lmdbMs] = [0, 0];
-    for (let done = 0; done < UPDATES; done += UPDATES_PER_TURN) {
-      const turn = Array.from({ length: UPDATES_PER_TURN }, () => rows[Math.floor(random() * rows.length)]!);
-      for (const entry of turn) ms += await timed(() => store.update<Catalog>("catalog", old => old!.with([entry])));
-      for (const entry of turn) lmdbMs += await timed(() => peer?.transactionSync(() => peer.putSync(...entry)));
-    }
-    means.ms.push(ms / UPDATES);
-    means.lmdbMs.push(lmdbMs / UPDATES);
-  }
-  report({
-    what: `update one of 2,000 records of ${kilobytes} KB, mean of 1,000 updates`,
-    ...(peer === undefined
-      ? { unit: "ms", measured: sampleOf(means.ms) }
-      : against("lmdb", "ms", means.ms, means.lmdbMs)),
-  });
-  await peer?.close();
 }
 
 async function usedAfterCollection(): Promise<number> {

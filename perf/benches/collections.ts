@@ -27,8 +27,8 @@ await lookUp();
 if (data === DATA_SETS.products) await privateMemory();
 destroyStore(store);
 
-/** Reports the SharedMap's result against the best of `peers`. `goal` is the ratio to reach. */
-function compare(what: string, unit: string, results: Results, peers: TableName[], goal?: number): void {
+/** Reports the SharedMap's result against the best of `peers`. */
+function compare(what: string, unit: string, results: Results, peers: TableName[]): void {
   const median = (name: TableName) => sampleOf(results[name]!).median;
   const peer = peers.filter(name => name in results).sort((a, b) => median(a) - median(b))[0];
   const ratio = peer && sampleOf(quotients(results[peer]!, results.sharedMap!));
@@ -39,7 +39,6 @@ function compare(what: string, unit: string, results: Results, peers: TableName[
     ...(ratio && {
       limit: { what: TABLES[peer].what, measured: sampleOf(results[peer]!) },
       ratio,
-      goal,
     }),
     note: othersOf(results),
   });
@@ -67,7 +66,7 @@ async function build(): Promise<string[]> {
     }
   }
   names.push(...(Object.keys(ms) as TableName[]));
-  compare("build and publish", "ms", ms, ["lmdb"], 2);
+  compare("build and publish", "ms", ms, ["lmdb"]);
   compare("size", "MB", mb, ["lmdb"]);
   const random = randomFrom(2);
   // Copies, because a server's keys come from requests and are not the table's own strings.
@@ -92,7 +91,7 @@ async function lookUp(): Promise<void> {
   };
   compare("one record", "ns", await measure("record"), ["lmdb", "sqlite"]);
   const ns = await measure("field");
-  compare("one field", "ns", ns, ["lmdb", "sqlite"], 5);
+  compare("one field", "ns", ns, ["lmdb", "sqlite"]);
   compare("one field, against the heap", "ns", ns, ["heapMap"]);
 
   const firstLookUp = (name: TableName) =>

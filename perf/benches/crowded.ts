@@ -9,14 +9,14 @@ import { RedisServer } from "../peers/redis.ts";
 import { directory, rounds } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { nodeChildren } from "../run/node-child.ts";
-import { against, report, withinTarget } from "../run/report.ts";
+import { against, report } from "../run/report.ts";
 import { formatNumber } from "../stats/format.ts";
 import { median } from "../stats/median.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 import type { Turn, TurnResult } from "./children/node-crowded.ts";
 
-/** A call should take at most 1.25 times as long as in an empty store. */
-const GOAL = 0.8;
+/** A note names the calls that take this many times as long as in an empty store. */
+const NOTABLE_GROWTH = 1.25;
 const GATEWAY_CHANNELS = 10_000;
 const IDLE_PERCENT = 3;
 
@@ -55,8 +55,8 @@ async function gateway(): Promise<void> {
   await using pubSub = redis && (await start("node-gateway", GATEWAY_CHANNELS, redis.socket));
   const [one, many, peer] = await inTurns<number>([alone, crowded, ...(pubSub ? [pubSub] : [])], 200, 11, 5);
   const what = `message to a reader of ${GATEWAY_CHANNELS.toLocaleString("en")} channels`;
-  report({ what, ...against("a reader of one", "µs", many!, one!), goal: GOAL });
-  if (peer) report({ what: "  the same", ...against("Redis's pub/sub, with ioredis", "µs", many!, peer), goal: 1 });
+  report({ what, ...against("a reader of one", "µs", many!, one!) });
+  if (peer) report({ what: "  the same", ...against("Redis's pub/sub, with ioredis", "µs", many!, peer) });
 }
 
 interface Comparison {
@@ -86,23 +86,25 @@ async function compare(crowd: CrowdName, size: number, calls: readonly CallName[
 
 function reportCall({ call, alone, crowded }: Comparison, beside: string, note: string): void {
   const measured = against("an empty store", "µs", means(crowded), means(alone));
-  report({ what: `${call}, beside ${beside}`, ...measured, goal: GOAL, note });
+  report({ what: `${call}, beside ${beside}`, ...measured, note });
 }
 
 async function mainCase(crowd: CrowdName, size: number, ...calls: CallName[]): Promise<void> {
   const { comparisons, load } = await compare(crowd, size, calls, 200);
   for (const one of comparisons)
     reportCall(one, titleOf(crowd, size), `longest call: ${longest(one.crowded)} ms, against ${longest(one.alone)}`);
-  report({ what: "  idle", unit: "% of a core", better: "less", ...withinTarget(IDLE_PERCENT, load) });
+  report({ what: "  idle", unit: "% of a core", better: "less", measured: load, tolerated: IDLE_PERCENT });
 }
 
-/** Reports the call that a crowd slows down most, and names the others that miss the goal. */
+/** Reports the call that a crowd slows down most, and names the others that it slows down notably. */
 async function worstCase(crowd: CrowdName): Promise<void> {
   const { size } = CROWDS[crowd];
   const { comparisons, load } = await compare(crowd, size, Object.keys(CALLS) as CallName[], 15);
   const [worst, ...others] = comparisons.sort((a, b) => growthOf(b) - growthOf(a));
-  const misses = others.filter(one => growthOf(one) > 1 / GOAL).map(one => `${one.call} ${growthOf(one).toFixed(1)}×`);
-  reportCall(worst!, titleOf(crowd, size), [`idle: ${load.median.toFixed(1)}% of a core`, ...misses].join("; "));
+  const slowed = others
+    .filter(one => growthOf(one) > NOTABLE_GROWTH)
+    .map(one => `${one.call} ${growthOf(one).toFixed(1)}×`);
+  reportCall(worst!, titleOf(crowd, size), [`idle: ${load.median.toFixed(1)}% of a core`, ...slowed].join("; "));
 }
 
 if (variant.startsWith("all")) {

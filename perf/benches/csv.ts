@@ -26,7 +26,6 @@ const column = (name: "own" | "peer") => rounds.map(round => round[name]);
 report({
   what: "import 20 MB of CSV into a SharedMap, CPU time",
   ...against("papaparse", "ms", column("own"), column("peer")),
-  goal: 1.25,
 });
 destroyStore(store);
 

@@ -5,17 +5,19 @@ import { report } from "../run/report.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
 import { quotients, sampleOf } from "../stats/sample.ts";
 
+const EVICTABLE = { pin: false };
+
 for (const bytes of [64, 65_536]) {
   const value = new Uint8Array(bytes).fill(7);
   const full = newStore({ capacity: "16MiB" });
   const roomy = newStore({ capacity: "16MiB" });
-  while (full.stats().evictedTotal === 0) for (let i = 0; i < 1_000; i++) full.put(value);
+  while (full.stats().evictedTotal === 0) for (let i = 0; i < 1_000; i++) full.put(value, EVICTABLE);
   const { evicting, freed } = await inRounds({
     evicting: count => {
-      for (let i = 0; i < count; i++) full.put(value);
+      for (let i = 0; i < count; i++) full.put(value, EVICTABLE);
     },
     freed: count => {
-      for (let i = 0; i < count; i++) roomy.free(roomy.put(value));
+      for (let i = 0; i < count; i++) roomy.free(roomy.put(value, EVICTABLE));
     },
   });
   destroyStore(full);

@@ -18,14 +18,14 @@ const ROUNDS = quick ? 1 : 3;
 const WINDOW_NS = Math.max(5e8, (PROCESSES / availableParallelism()) * 4e7);
 const START_NS = 2e8;
 const PAIR_WARM_UP_NS = 1e8;
-const SLOWEST_VS_FASTEST = 0.3;
+const MIN_EVENNESS = 0.3;
 const ABOUT: Record<Operation, string> = {
   arithmetic: "plain arithmetic",
   put: "put(0), ref dropped",
   replace: "replace one of 100 own names",
 };
 
-const store = newStore({ capacity: "1GiB", maxClients: 256, lockTimeoutMs: 60_000 });
+const store = newStore({ capacity: "1GiB", maxClients: 256, lockTimeout: 60_000 });
 const windows: Record<Operation, CrowdResult[][]> = { arithmetic: [], put: [], replace: [] };
 {
   await using stack = new AsyncDisposableStack();
@@ -59,8 +59,8 @@ const longestMsOf = (operation: Operation) =>
 
 const evennessOf = (operation: Operation) =>
   sampleOf(quotients(ratesOf(operation, Math.min), ratesOf(operation, Math.max)));
-/** On a busy machine, not even processes that share nothing reach the goal. */
-const isConclusive = evennessOf("arithmetic").median >= SLOWEST_VS_FASTEST;
+/** On a busy machine, not even processes that share nothing run evenly. */
+const isConclusive = evennessOf("arithmetic").median >= MIN_EVENNESS;
 
 for (const operation of Object.keys(windows) as Operation[]) {
   const [slowest, fastest] = [ratesOf(operation, Math.min), ratesOf(operation, Math.max)];
@@ -72,7 +72,6 @@ for (const operation of Object.keys(windows) as Operation[]) {
     measured: sampleOf(slowest),
     limit: { what: "the fastest", measured: sampleOf(fastest) },
     ratio,
-    goal: isControl ? undefined : SLOWEST_VS_FASTEST,
     isInconclusive: !isConclusive,
   });
   if (isControl) continue;

@@ -78,7 +78,6 @@ report({
   unit: "µs",
   measured: exactly(Math.max(...medians.get)),
   limit: { what: "the fastest size", measured: exactly(Math.min(...medians.get)) },
-  goal: 0.5,
   note: `FFI ArrayBuffers reach ${formatNumber(1 / bareSpread)}`,
 });
 destroyStore(store);

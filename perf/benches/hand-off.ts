@@ -8,37 +8,31 @@ import { quick } from "../run/bench.ts";
 import { MIB, measure, RUNTIMES, reportCollections, reportMemory, reportRate, reportTail } from "../run/frames.ts";
 
 const RING = "a ring in a mapped file";
-const GOALS = {
-  get: { Bun: 0.7, "Node.js": 0.7 },
-  "lease.use": { Bun: 0.8, "Node.js": 0.7 },
-  channel: { Bun: 0.7, "Node.js": 0.7 },
-  "pool.run": { Bun: 0.5, "Node.js": 0.5 },
-} as const;
-/** Twice the ring's 99th percentile. */
-const TAIL_GOAL = 0.5;
-/** The warm-up has the first writes to the store's pages. */
-const WARM_UP_MIB = 240;
-const TIMED_MIB = quick ? 360 : 900;
+const WAYS = ["get", "lease.use", "channel", "pool.run"] as const;
+/** The start has the first writes to the pages of the store or the ring. The warm-up includes it. */
+const START_MIB = quick ? 240 : 2048;
+const WARM_UP_MIB = quick ? 240 : 4096;
+const STEADY_MIB = quick ? 360 : 2048;
 
 const variant = process.argv[2]!;
 const mib = Number.parseInt(variant, 10);
 const hasLargeHeap = variant.endsWith("large-heap");
 const stream = {
   frameBytes: mib * MIB,
-  warmUps: WARM_UP_MIB / mib,
-  frames: TIMED_MIB / mib,
+  warmUps: Math.round(WARM_UP_MIB / mib),
+  frames: Math.round(STEADY_MIB / mib),
   records: hasLargeHeap ? 500_000 : 0,
 };
 
-const ways = Object.keys(GOALS) as (keyof typeof GOALS)[];
 const [ring, ...others] = await measure(stream, [
   { way: "ring", runtime: "Bun" },
-  ...RUNTIMES.flatMap(runtime => ways.map(way => ({ way, runtime }))),
+  ...RUNTIMES.flatMap(runtime => WAYS.map(way => ({ way, runtime }))),
 ]);
 for (const own of others) {
   const what = `${own.way}, ${mib} MiB${hasLargeHeap ? ", large heap" : ""}, ${own.runtime}`;
-  reportRate(what, own, RING, ring!, GOALS[own.way as keyof typeof GOALS][own.runtime]);
-  reportTail(what, own, RING, ring!, TAIL_GOAL);
+  reportRate(what, own, RING, ring!);
+  reportRate(`${what}: start`, own, RING, ring!, ({ warmUpMs }) => warmUpMs.slice(0, Math.round(START_MIB / mib)));
+  reportTail(what, own, RING, ring!);
   reportMemory(what, own);
   reportCollections(what, own, stream);
 }

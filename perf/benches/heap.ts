@@ -28,7 +28,6 @@ for (const p of ["0.45", "0.48"]) {
     better: "more",
     measured: ours,
     limit: { what: "address-ordered first fit", measured: firstFit },
-    goal: p === "0.45" ? 1 : undefined,
     note: `min..max of ${seeds} seeds`,
   });
 }

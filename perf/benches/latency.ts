@@ -22,7 +22,7 @@ const OPERATIONS = {
 };
 
 const held = store.peek(large);
-// Warm up until all code is JIT-compiled and the puts have filled the store.
+// Warm up until all code is JIT-compiled and the puts reuse the space of earlier ones.
 for (const call of Object.values(OPERATIONS)) timed(call, Math.max(100_000, CALLS / 4));
 for (const [what, call] of Object.entries(OPERATIONS)) {
   const latencies = timed(call, CALLS);

@@ -14,12 +14,6 @@ import { against, report } from "../run/report.ts";
 import { randomFrom, shuffle } from "../stats/random.ts";
 import type { Job, Outcome } from "./children/node-first-use.ts";
 
-/** The goals that are not met yet. */
-const GOALS: Readonly<Record<string, number>> = {
-  "5 million more random reads, Node.js": 1.3,
-  "256 puts of 1 MiB, Bun": 1.25,
-  "256 puts of 1 MiB, Node.js": 1.25,
-};
 const MAPPED = "a mapped file, Bun.mmap";
 const ROUNDS = times(7);
 
@@ -135,7 +129,7 @@ function rows<T>(
 ): void {
   for (const { runtime, own, other } of series) {
     const what = `${name}, ${runtime}`;
-    report({ what, ...against(peer, unit, own.map(select), other.map(select)), goal: GOALS[what], isInconclusive });
+    report({ what, ...against(peer, unit, own.map(select), other.map(select)), isInconclusive });
   }
 }
 

@@ -11,8 +11,8 @@ import { quotients, sampleOf } from "../stats/sample.ts";
 const VALUE = { id: 7, b: "xyz" };
 const store = newStore({ capacity: "16MiB" });
 const ref = store.put(VALUE, { name: "models/current", pin: true });
-// Fills the store, so that from now on each put evicts.
-while (store.stats().evictedTotal === 0) for (let i = 0; i < 1_000; i++) store.put(VALUE);
+// Fills the store, so that from now on each put with `pin: false` evicts.
+while (store.stats().evictedTotal === 0) for (let i = 0; i < 1_000; i++) store.put(VALUE, { pin: false });
 
 let next = 0;
 const ns = await inRounds({
@@ -25,8 +25,11 @@ const ns = await inRounds({
   put: count => {
     for (let i = 0; i < count; i++) store.put(VALUE);
   },
+  putEvictable: count => {
+    for (let i = 0; i < count; i++) store.put(VALUE, { pin: false });
+  },
   putName: count => {
-    for (let i = 0; i < count; i++) store.put(VALUE, { name: `models/${next++}` });
+    for (let i = 0; i < count; i++) store.put(VALUE, { name: `models/${next++}`, pin: false });
   },
   replace: count => {
     for (let i = 0; i < count; i++) store.put(VALUE, { name: "latest", replace: true });
@@ -36,7 +39,7 @@ destroyStore(store);
 
 for (const [what, named, without, limit] of [
   ["peek by name", ns.peekName, ns.peekRef, "by ref"],
-  ["put under a new name, into a full store", ns.putName, ns.put, "without a name"],
+  ["put under a new name, into a full store", ns.putName, ns.putEvictable, "without a name"],
   ["put that replaces a named object", ns.replace, ns.put, "without a name"],
 ] as const) {
   report({

@@ -23,7 +23,7 @@ const file = join(directory, `${store.name}.plasmid`);
 const fileBytes = () => statSync(file).blocks * 512;
 
 const before = { ...store.stats(), fileBytes: fileBytes() };
-for (let i = 0; i < COUNT; i++) store.put(VALUE);
+for (let i = 0; i < COUNT; i++) store.put(VALUE, { pin: false });
 const after = { ...store.stats(), fileBytes: fileBytes() };
 const evicted = after.evictedTotal;
 const objects = after.objects - before.objects;

@@ -6,7 +6,6 @@ import { quick } from "../run/bench.ts";
 import { MIB, measure, RUNTIMES, reportMemory, reportRate, type Way } from "../run/frames.ts";
 
 const TOTAL_MIB = quick ? 600 : 1500;
-const GOAL = 0.9;
 
 async function seriesOf(mib: number, ways: readonly Way[]) {
   const stream = { frameBytes: mib * MIB, warmUps: 0, frames: Math.floor(TOTAL_MIB / mib), records: 0 };
@@ -20,7 +19,7 @@ async function seriesOf(mib: number, ways: readonly Way[]) {
 for (const mib of [1, 6]) {
   for (const { runtime, series } of await seriesOf(mib, ["ref to a task", "pool.run", "get of a ref"])) {
     const what = `pool.run(f, store.put(frame)), ${mib} MiB, ${runtime}`;
-    reportRate(what, series[0]!, "pool.run(f, frame)", series[1]!, GOAL);
+    reportRate(what, series[0]!, "pool.run(f, frame)", series[1]!);
     reportMemory(what, series[0]!);
     reportMemory(`store.get(store.put(frame)), ${mib} MiB, ${runtime}`, series[2]!);
   }

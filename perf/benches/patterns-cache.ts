@@ -109,7 +109,6 @@ async function missing(redisNs: number | undefined): Promise<void> {
     measured,
     ...(redisNs !== undefined && {
       limit: { what: "one get from Redis per process", measured: exactly((PROCESSES * redisNs) / 1e6) },
-      goal: 0.165,
     }),
     note: `cold ${cold.toFixed(1)} ms`,
   });

@@ -81,14 +81,14 @@ async function measure(bytes: number, count: number): Promise<Record<string, num
   return rates;
 }
 
-function row(what: string, rates: number[], peer: string, others: number[], goal?: number): void {
-  report({ what, ...against(peer, "/s", rates, others), goal });
+function row(what: string, rates: number[], peer: string, others: number[]): void {
+  report({ what, ...against(peer, "/s", rates, others) });
 }
 
 const small = await measure(1024, 30_000);
 const { single, batches, ipc, fifo: pipe, postMessage } = small as Record<string, number[]> & typeof small;
-row("channel, 1 KiB, one at a time", single!, "Bun's IPC", ipc!, 2);
-row("channel, 1 KiB, in batches", batches!, "FIFO", pipe!, 1.88);
+row("channel, 1 KiB, one at a time", single!, "Bun's IPC", ipc!);
+row("channel, 1 KiB, in batches", batches!, "FIFO", pipe!);
 row("  to a Worker by postMessage", postMessage!, "Bun's IPC", ipc!);
 const large = await measure(1 << 20, 200);
 row("channel, 1 MiB", large.single!, "Bun's IPC", large.ipc!);

@@ -8,7 +8,7 @@ import { RedisServer } from "../peers/redis.ts";
 import { destroyStore, directory, newStore, quick, times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { nowNs } from "../run/limits.ts";
-import { against, report, withinTarget } from "../run/report.ts";
+import { against, report } from "../run/report.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
 import type { Batch } from "../run/slice.ts";
 import { type Sample, sampleOf } from "../stats/sample.ts";
@@ -54,14 +54,14 @@ async function uncontended(): Promise<Sample> {
     }),
   };
   const ns = await inRounds(batches);
-  const row = (what: string, own: number[], peer: { what: string; ns: number[] | undefined }, goal?: number) =>
+  const row = (what: string, own: number[], peer: { what: string; ns: number[] | undefined }) =>
     report({
       what,
       unit: "/s",
       measured: sampleOf(perSecond(own)),
-      ...(peer.ns && { ...against(peer.what, "/s", perSecond(own), perSecond(peer.ns)), goal }),
+      ...(peer.ns && { ...against(peer.what, "/s", perSecond(own), perSecond(peer.ns)) }),
     });
-  row("lock, uncontended", ns.lock!, { what: "Redis, SET NX and DEL", ns: ns.redisLock }, 95);
+  row("lock, uncontended", ns.lock!, { what: "Redis, SET NX and DEL", ns: ns.redisLock });
   row("lock, tryAcquire", ns.tried!, { what: "Redis, SET NX and DEL", ns: ns.redisLock });
   row("counter, add", ns.counter!, { what: "Redis, INCR", ns: ns.redisCounter });
   row("rate limiter, take", ns.limiter!, { what: "Redis, INCR", ns: ns.redisCounter });
@@ -112,6 +112,7 @@ async function killed(): Promise<void> {
     what: "from a lock owner's death until the next acquires it",
     unit: "ms",
     // The documented bound. It follows from the interval of the check, but a busy machine can exceed it.
-    ...withinTarget(20, sampleOf(ms)),
+    measured: sampleOf(ms),
+    tolerated: 20,
   });
 }

@@ -39,7 +39,7 @@ async function measure(wrk: string): Promise<void> {
   for (let round = 0; round < times(10); round++) {
     for (const [kind, port] of Object.entries(ports)) served[kind]!.push(await load(port, 1));
   }
-  const row = (what: string, peer: number[], goalRatio: number) => {
+  const row = (what: string, peer: number[]) => {
     const ratio = sampleOf(quotients(served.cache!, peer));
     report({
       what: `pages of 4 KiB from ${SERVERS} web servers, versus ${what}`,
@@ -47,9 +47,8 @@ async function measure(wrk: string): Promise<void> {
       measured: sampleOf(served.cache!),
       limit: { what, measured: sampleOf(peer) },
       ratio,
-      goal: goalRatio,
     });
   };
-  row("a Map in each process", served.map!, 0.97);
-  if (redis !== undefined) row("Redis", served.redis!, 1.4);
+  row("a Map in each process", served.map!);
+  if (redis !== undefined) row("Redis", served.redis!);
 }

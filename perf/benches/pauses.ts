@@ -64,7 +64,6 @@ async function longestTurns(): Promise<void> {
     report({
       what: `longest turn while following ${what}`,
       ...against("a reader without Plasmid", "ms", longestOf(i + 1), longestOf(0)),
-      goal: i === 0 ? undefined : 0.83,
     });
     reportForced(rounds.map(turns => turns[i + 1]!));
   }

@@ -229,7 +229,6 @@ async function measure({ bytes: size, warmUps, rounds }: (typeof SIZES)[number])
         ratio: sampleOf(quotients(theirs, mine)),
         calls: { own: latencyOf(mine.map(us => us * 1e3)), peer: latencyOf(theirs.map(us => us * 1e3)) },
       }),
-      goal: size === 1024 && name === "ipc" ? 0.8 : undefined,
     });
   }
 }

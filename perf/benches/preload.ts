@@ -11,8 +11,6 @@ import { quotients, sampleOf } from "../stats/sample.ts";
 
 const root = join(import.meta.dir, "../..");
 const preload = join(root, "src/capture/index.ts");
-/** At most 1.3 times as long. */
-const GOAL = 0.77;
 
 /** Each application's source directory and entry module. */
 const PROGRAMS = {
@@ -73,7 +71,6 @@ function measure(name: string, project: string): void {
       measured: sampleOf(ms),
       limit: { what: "without it", measured: sampleOf(without) },
       ratio,
-      goal: which === "first" ? undefined : GOAL,
       note: "CPU time",
     });
   }

@@ -1,4 +1,4 @@
-/** `put(0)` in a full store, without keeping the ref. The time includes garbage collection and eviction. */
+/** `put(0)` in a store full of evictable objects, without keeping the ref. The time includes garbage collection. */
 import { type Pointer, ptr, toArrayBuffer } from "bun:ffi";
 import { do_not_optimize } from "mitata";
 import { destroyStore, newStore, times } from "../run/bench.ts";
@@ -25,8 +25,8 @@ function buffers(): number {
   return performance.now() - start;
 }
 
-// Fills the store, so that from now on each put evicts.
-while (store.stats().evictedTotal === 0) puts();
+while (store.stats().evictedTotal === 0) for (let i = 0; i < CHUNK; i++) store.put(0, { pin: false });
+puts();
 const before = store.stats().evictedTotal;
 const putMs: number[] = [];
 const bufferMs: number[] = [];
@@ -46,6 +46,5 @@ report({
   measured: exactly(all),
   limit: { what: "creating an FFI ArrayBuffer", measured: rates(bufferMs) },
   ratio: sampleOf(quotients(bufferMs, putMs)),
-  goal: 0.225,
   note: `chunks of ${formatNumber(CHUNK)}: ${formatNumber(rates(putMs).low)}..${formatNumber(rates(putMs).high)}/s; ${formatNumber(evicted)} evicted`,
 });

@@ -49,4 +49,8 @@ if (python === undefined) {
   compare(all, "put", "put of 200 MB");
   compare(all, "small get", "get of a record of 5 fields");
   compare(all, "small put", "put of a record of 5 fields");
+  for (const list of ["records", "floats", "strings"]) {
+    compare(all, `${list} get`, `get of a list of 10,000 ${list}`);
+    compare(all, `${list} put`, `put of a list of 10,000 ${list}`);
+  }
 }

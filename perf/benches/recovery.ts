@@ -23,9 +23,9 @@ function measure(
   return { recovery: column(0), rebuild: column(1), reap: column(2), scan: column(3) };
 }
 
-for (const [objects, reapGoal, rounds] of [
-  [10_000, undefined, times(20)],
-  [1_000_000, 1.45, times(4)],
+for (const [objects, rounds] of [
+  [10_000, times(20)],
+  [1_000_000, times(4)],
 ] as const) {
   const { recovery, rebuild, reap, scan } = measure(objects, rounds);
   const limit = { what: "reading all entries once", measured: sampleOf(scan) };
@@ -45,6 +45,5 @@ for (const [objects, reapGoal, rounds] of [
     measured: swept,
     limit,
     ratio: sampleOf(quotients(scan, reap)),
-    goal: reapGoal,
   });
 }

@@ -70,14 +70,11 @@ for (const _ of rounds(times(7), 0)) {
   if (peer !== undefined) redis.push(peer);
   own["Node.js"].push(await restart(startNode("node-restart", args)));
 }
-for (const [call, goal] of [
-  ["load", 0.33],
-  ["save", undefined],
-] as const) {
+for (const call of ["load", "save"] as const) {
   for (const [runtime, all] of Object.entries(own)) {
     const what = `${call} a cache of 500,000 records, ${runtime}`;
     const [ms, peerMs] = [all, redis].map(each => each.map(times => times[call])) as [number[], number[]];
-    if (redis.length > 0) report({ what, ...against("Redis", "ms", ms, peerMs), goal });
+    if (redis.length > 0) report({ what, ...against("Redis", "ms", ms, peerMs) });
     else report({ what, unit: "ms", measured: sampleOf(ms), note: "redis-server is not installed" });
   }
 }

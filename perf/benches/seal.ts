@@ -82,11 +82,11 @@ for (let round = 0; round <= ROUNDS; round++) {
 destroyStore(small);
 destroyStore(store);
 
-function reportStep(what: string, part: keyof Timings, limit: string, goal: number): void {
+function reportStep(what: string, part: keyof Timings, limit: string): void {
   const us = medians.large[part];
-  report({ what, ...against(limit, "µs", us, medians.bare[part]), goal });
+  report({ what, ...against(limit, "µs", us, medians.bare[part]) });
   // Shows whether the cost grows with the size.
-  report({ what, ...against("8 bytes, with equally cold caches", "µs", us, medians.small[part]), goal: 0.8 });
+  report({ what, ...against("8 bytes, with equally cold caches", "µs", us, medians.small[part]) });
 }
-reportStep("allocateUnsafe of 800 MB, warm pages", "begin", "an ArrayBuffer of the same size", 0.53);
-reportStep("seal of 800 MB already written", "end", "detaching a buffer of that size", 0.81);
+reportStep("allocateUnsafe of 800 MB, warm pages", "begin", "an ArrayBuffer of the same size");
+reportStep("seal of 800 MB already written", "end", "detaching a buffer of that size");

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { Store } from "../../src/index.ts";
 import { directory, times } from "../run/bench.ts";
-import { against, report, withinTarget } from "../run/report.ts";
+import { against, report } from "../run/report.ts";
 import { sampleOf } from "../stats/sample.ts";
 
 const TIMEOUT_MS = 10_000;
@@ -55,8 +55,7 @@ if (existsSync(program)) {
   report({
     what: "start of plasmid serve until its first response",
     ...against("a bare Bun.serve", "ms", ownMs, bareMs),
-    goal: 0.1,
   });
   const memory = sampleOf(starts.map(({ megabytes }) => megabytes));
-  report({ what: "resident memory of plasmid serve", unit: "MB", ...withinTarget(80, memory) });
+  report({ what: "resident memory of plasmid serve", unit: "MB", measured: memory, tolerated: 80 });
 }

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { ownBytes } from "../../scripts/support/own-bytes.ts";
 import { destroyStore, newStore, times } from "../run/bench.ts";
 import { buildDirectory } from "../run/build-directory.ts";
-import { against, report, withinBudget, withinTarget } from "../run/report.ts";
+import { against, report, withinBudget } from "../run/report.ts";
 import { type Stall, serveStore, TOKEN } from "../run/served.ts";
 import { formatNumber } from "../stats/format.ts";
 import { exactly, quotients, sampleOf } from "../stats/sample.ts";
@@ -68,8 +68,8 @@ await reportSmall();
 await reportLarge();
 await reportLargeBlocked();
 store.free("large");
-for (let i = 0; i < OBJECTS; i++) store.put(i);
-await reportStore("/metrics", "metrics of", 0.05);
+for (let i = 0; i < OBJECTS; i++) store.put(i, { pin: false });
+await reportStore("/metrics", "metrics of");
 await reportStore(`/v1/stores/${store.name}/usage`, "usage of");
 await reportStore(`${OBJECT_PATH}?limit=10000`, "a page of 10,000 of");
 await reportStore(`${OBJECT_PATH}?sort=bytes&limit=10000`, "the largest 10,000 of");
@@ -104,10 +104,12 @@ async function reportLarge(): Promise<void> {
   const rawPort = Number(new TextDecoder().decode((await raw.stdout.getReader().read()).value));
   const close = ["Connection: close"];
   const get = request("GET", `${OBJECT_PATH}/large`, close);
+  // So that the first PUT replaces an object too.
+  store.put(0, { name: "put" });
   const put = request("PUT", `${OBJECT_PATH}/put?replace`, [...close, `Content-Length: ${LARGE}`]);
   for (const [what, body, text, status, rawText] of [
     ["GET", 0, get, 200, "g"],
-    ["PUT", LARGE, put, 201, "p"],
+    ["PUT", LARGE, put, 200, "p"],
   ] as const) {
     const own: Transfer[] = [];
     const bare: Transfer[] = [];
@@ -141,16 +143,17 @@ async function reportLarge(): Promise<void> {
 }
 
 /** Measures a request whose cost grows with the number of objects. */
-async function reportStore(path: string, about: string, goal?: number): Promise<void> {
+async function reportStore(path: string, about: string): Promise<void> {
   const { ms, workMs, gapMs } = await watched(() => fetchAll(path), times(50, 10));
   const constant = await watched(() => fetchAll("/constant"), ms.length);
   const what = `${about} ${formatNumber(OBJECTS)} objects by HTTP`;
-  report({ what, ...against("a route that returns a constant", "ms", ms, constant.ms), goal });
+  report({ what, ...against("a route that returns a constant", "ms", ms, constant.ms) });
   report({
     what: `${what}: longest CPU burst of the event loop`,
     unit: "ms",
     // The server yields by the clock, but a single step or collection takes longer on a slow machine.
-    ...withinTarget(5, exactly(Math.max(...workMs))),
+    measured: exactly(Math.max(...workMs)),
+    tolerated: 5,
     note: `per request: CPU burst ${longestText(workMs)}, timer gap ${longestText(gapMs)}`,
   });
 }

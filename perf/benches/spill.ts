@@ -74,5 +74,4 @@ report({
   measured: sampleOf(ours),
   limit: { what: "plain reads and writes", measured: sampleOf(theirs) },
   ratio,
-  goal: 0.7,
 });

@@ -65,7 +65,7 @@ function run(program: Program, cache = codeCache): number {
   return Number(stdout) || performance.now() - start;
 }
 
-function compare(what: string, program: Program, peer: Program, goal?: number, cache?: string): void {
+function compare(what: string, program: Program, peer: Program, cache?: string): void {
   // The first round fills the system's caches.
   const [, ...rounds] = Array.from({ length: 1 + times(21) }, () => ({ own: run(program, cache), peer: run(peer) }));
   const own = rounds.map(round => round.own);
@@ -77,7 +77,6 @@ function compare(what: string, program: Program, peer: Program, goal?: number, c
     measured: sampleOf(own),
     limit: { what: peer, measured: sampleOf(peers) },
     ratio,
-    goal,
   });
 }
 
@@ -87,9 +86,9 @@ const markers = new Bun.Glob("**/compiling");
 for (const end = Date.now() + 60_000; [...markers.scanSync(codeCache)].length > 0; await Bun.sleep(50))
   if (Date.now() > end) throw new Error("the code cache is not filled after a minute");
 
-compare("a process that opens a store, puts and peeks", "store", "lmdb", 1.25);
-compare("the same without the code cache", "store", "lmdb", undefined, "");
-compare("a process that encodes and decodes", "codec", "msgpackr", 1.43);
-compare("encoding and decoding without the code cache", "codec", "msgpackr", undefined, "");
-compare("from a process's start to its pool's first result", "pool", "piscina", 0.67);
-compare("a pool's first result without the code cache", "pool", "piscina", undefined, "");
+compare("a process that opens a store, puts and peeks", "store", "lmdb");
+compare("the same without the code cache", "store", "lmdb", "");
+compare("a process that encodes and decodes", "codec", "msgpackr");
+compare("encoding and decoding without the code cache", "codec", "msgpackr", "");
+compare("from a process's start to its pool's first result", "pool", "piscina");
+compare("a pool's first result without the code cache", "pool", "piscina", "");

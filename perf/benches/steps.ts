@@ -33,8 +33,6 @@ const viewOf = toArrayBuffer as (at: Pointer, offset: number, bytes: number) => 
 const backing = new Uint8Array(8);
 const backingAt = ptr(backing);
 const zeroBytes = encoder.encodeInto(0, data);
-// Fills the store, so that from now on each put evicts.
-while (store.stats().evictedTotal === 0) for (let i = 0; i < 10_000; i++) store.put(0);
 
 const each =
   <T>(call: () => T) =>
@@ -91,7 +89,7 @@ const coreNs = rest(median("putCore"), median("encode"), 2 * median("call"));
 reportSteps("one put (put(0), its ref dropped)", median("put"), {
   encode: median("encode"),
   "the call into C": median("call"),
-  "entry, copy, seal, name's place, eviction; ending the ref": coreNs,
+  "entry, copy, seal; ending the ref and the object": coreNs,
   "an ArrayBuffer for the ref": median("buffer"),
   "the rest: the ref itself, the collector": rest(
     median("put"),

@@ -48,7 +48,6 @@ report({
   measured: perCall(ms.large),
   limit: { what: "with a 1 KB argument", measured: perCall(ms.small) },
   ratio,
-  goal: 0.9,
 });
 const copies = sampleOf(quotients(ms.copy, ms.same));
 const returned = { what: "task that returns its 100 MB argument", unit: "ms", measured: sampleOf(ms.same) };

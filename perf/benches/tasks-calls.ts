@@ -78,10 +78,10 @@ async function compareRates(): Promise<void> {
   const batched = callers.filter(caller => caller !== served);
   await measure("many", batched, caller => timeBatch(caller, cpuNs));
 
-  reportAll("null task", task, RAY.task, peers, { piscina: { one: 0.9, many: 2 } });
-  reportAll("null task by pool.run", runTask, RAY.task, peers, { piscina: { one: 0.9, many: 2 } });
-  reportAll("actor call", method, RAY.actor, [worker], { [worker.name]: { one: 1, many: 0.5 } });
-  report({ what: `null task in a server's pool, ${MODES.one}`, ...ratesOf(served, runTask, "one"), goal: 0.5 });
+  reportAll("null task", task, RAY.task, peers);
+  reportAll("null task by pool.run", runTask, RAY.task, peers);
+  reportAll("actor call", method, RAY.actor, [worker]);
+  report({ what: `null task in a server's pool, ${MODES.one}`, ...ratesOf(served, runTask, "one") });
 }
 
 async function measure(
@@ -129,18 +129,12 @@ function callerOf(name: string, call: Caller["call"], callMany?: Caller["callMan
   return { name, batchSize: BATCH_SIZE, call, ...(callMany && { callMany }), [Symbol.asyncDispose]: async () => {} };
 }
 
-function reportAll(
-  name: string,
-  caller: Caller,
-  ray: Record<Mode, number>,
-  baselines: readonly Caller[],
-  goals: Record<string, Record<Mode, number>>,
-): void {
+function reportAll(name: string, caller: Caller, ray: Record<Mode, number>, baselines: readonly Caller[]): void {
   for (const mode of ["one", "many"] as const) {
     const what = `${name}, ${MODES[mode]}`;
     const measured = sampleOf(timings.get(caller)![mode].map(({ perSecond }) => perSecond));
     report({ what, unit: "/s", measured, limit: { what: "Ray, as published", measured: exactly(ray[mode]) } });
-    for (const peer of baselines) report({ what, ...ratesOf(caller, peer, mode), goal: goals[peer.name]?.[mode] });
+    for (const peer of baselines) report({ what, ...ratesOf(caller, peer, mode) });
   }
 }
 

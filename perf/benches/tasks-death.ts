@@ -30,6 +30,5 @@ for (const workers of [2, 1]) {
   report({
     what: `from a worker's death until its task runs ${workers === 2 ? "in the other one" : "in a new one"}`,
     ...against("a new process that imports the task", "ms", ms, startMs),
-    goal: 0.91,
   });
 }

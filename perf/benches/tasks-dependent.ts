@@ -8,9 +8,9 @@ import type { Shape } from "./children/node-dependent.ts";
 for (const runtime of RUNTIMES) {
   await using child = runtime === "Bun" ? new Child("node-dependent") : (await nodeChildren())("node-dependent");
   const { run, submit, pair, link } = await child.receive<Record<Shape, number[]>>();
-  const row = (what: string, us: number[], limit: string, limits: number[], factor: number) =>
-    report({ what: `${what}, ${runtime}`, ...against(limit, "µs", us, limits), goal: 1 / factor });
-  row("pool.get(f.submit())", submit, "pool.run(f)", run, 1.25);
-  row("pool.get(g.submit(f.submit()))", pair, "pool.get(f.submit())", submit, 2.5);
-  row("each link of a chain of 1,000", link, "pool.run(f)", run, 1.25);
+  const row = (what: string, us: number[], limit: string, limits: number[]) =>
+    report({ what: `${what}, ${runtime}`, ...against(limit, "µs", us, limits) });
+  row("pool.get(f.submit())", submit, "pool.run(f)", run);
+  row("pool.get(g.submit(f.submit()))", pair, "pool.get(f.submit())", submit);
+  row("each link of a chain of 1,000", link, "pool.run(f)", run);
 }

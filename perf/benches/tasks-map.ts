@@ -50,14 +50,12 @@ function reportMap(what: string, elapsed: number[]): void {
     ...row,
     limit: { what: "one process", measured: sampleOf(ms.here) },
     ratio,
-    goal: 1.8,
   });
   const ofThreads = sampleOf(quotients(ms.threads, elapsed));
   report({
     ...row,
     limit: { what: "two threads that already hold the chunks", measured: sampleOf(ms.threads) },
     ratio: ofThreads,
-    goal: 0.9,
   });
 }
 

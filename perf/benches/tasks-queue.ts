@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { ownBytes } from "../../scripts/support/own-bytes.ts";
 import { directory } from "../run/bench.ts";
-import { report, withinTarget } from "../run/report.ts";
+import { report } from "../run/report.ts";
 import { formatNumber } from "../stats/format.ts";
 import { exactly } from "../stats/sample.ts";
 import { nothing, waitFor } from "../tasks/defined.ts";
@@ -31,12 +31,14 @@ const inStore = (after.store - before.store) / TASKS;
 report({
   what: "memory per queued task, in the driver",
   unit: "bytes",
-  ...withinTarget(DRIVER_BYTES, exactly(driver)),
+  measured: exactly(driver),
+  tolerated: DRIVER_BYTES,
 });
 report({
   what: "memory per queued task, in total",
   unit: "bytes",
-  ...withinTarget(ALL_BYTES, exactly(driver + inStore)),
+  measured: exactly(driver + inStore),
+  tolerated: ALL_BYTES,
   note: `${formatNumber(inStore)} bytes in the store, for the arguments and the result`,
 });
 

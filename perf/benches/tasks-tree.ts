@@ -27,5 +27,4 @@ for (const round of rounds(30, WARM_UPS)) {
 report({
   what: "tasks of a tree of 10,000, with futures as arguments",
   ...against("as many independent tasks", "/s", rates.tree, rates.independent),
-  goal: 0.16,
 });

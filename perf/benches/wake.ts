@@ -114,7 +114,7 @@ for (let round = 0; round < ROUNDS; round++) {
 }
 destroyStore(store);
 
-function reportLatency(what: string, ours: Latencies, peer: string, peers: Latencies, goal: number): void {
+function reportLatency(what: string, ours: Latencies, peer: string, peers: Latencies): void {
   const measured = sampleOf(ours.warm);
   const baseline = sampleOf(peers.warm);
   const cold = [ours, peers].map(transport => timeText(sampleOf(transport.cold).median * 1e3));
@@ -126,17 +126,15 @@ function reportLatency(what: string, ours: Latencies, peer: string, peers: Laten
     unit: "µs",
     measured,
     limit: { what: peer, measured: baseline },
-    goal,
     note: `cold ${cold.join(" vs ")}; p99 ${at(0.99)}, p99.9 ${at(0.999)}, max ${timeText(latencies.max)}`,
     latencies: latencies.toJSON(),
   });
 }
-reportLatency("seal to get in another process, event loop", results.get, "a message of Bun's IPC", results.ipc, 1.23);
-reportLatency("seal to getSync in another process", results.getSync, "a read from a FIFO", results.fifo, 3.03);
+reportLatency("seal to get in another process, event loop", results.get, "a message of Bun's IPC", results.ipc);
+reportLatency("seal to getSync in another process", results.getSync, "a read from a FIFO", results.fifo);
 reportLatency(
   "replace until a follower in another process sees it",
   results.follow,
   "a message of Bun's IPC",
   results.ipc,
-  1.23,
 );

@@ -19,8 +19,6 @@ const WINDOW_NS = quick ? 1e8 : 3e8;
 /** Clients that share cores take this long to compile their code. */
 const WARM_UP_NS = quick ? 3e9 : 4e9;
 const START_NS = 3e6;
-/** The goals with four clients. */
-const GOALS: Partial<Record<WorkloadName, number>> = { A: 2, C: 1.7, F: 2 };
 
 /** Runs a workload in all clients at once, and returns their total operations per second. */
 async function rateOf(
@@ -54,7 +52,6 @@ async function measure(clients: readonly Child[], databases: DatabaseName[], wor
     unit: "/s",
     measured: sampleOf(own),
     ...(best && against(best[0], "/s", own, best[1])),
-    goal: clients.length === CLIENTS ? GOALS[workload] : undefined,
     note: peers.map(([name, values]) => `${name}: ${formatNumber(median(values))}/s`).join("; "),
   });
 }

@@ -1,17 +1,17 @@
 import type { Row, ScalingResult } from "../run/row.ts";
-import { formatNumber, timeText } from "../stats/format.ts";
+import { formatNumber, textOf, timeText } from "../stats/format.ts";
 import type { Sample } from "../stats/sample.ts";
 import { columns } from "./columns.ts";
-import { goalTable } from "./goal-table.ts";
+import { standingText } from "./standing-text.ts";
 
 interface ScalingRow extends Row {
   crowd: ScalingResult;
 }
 
-/** Formats the `contention` rows as tables of workloads by process count, followed by the goals. */
+/** Formats the `contention` rows as tables of workloads by process count, followed by their standings. */
 export function contentionText(rows: readonly Row[]): string {
   const scaling = rows.filter((row): row is ScalingRow => row.crowd !== undefined);
-  const others = rows.filter(row => row.crowd === undefined && row.goal === undefined);
+  const others = rows.filter(row => row.crowd === undefined);
   const notes = rows.flatMap(({ note }) => note ?? []);
   const parts = [
     others.map(row => `${row.what}: ${spreadText(row.measured)} ${row.unit}`),
@@ -23,12 +23,18 @@ export function contentionText(rows: readonly Row[]): string {
       ({ crowd }) => spreadText(crowd.besideOne!),
     ),
     scalingTable(scaling, "p99.9 latency", ({ crowd }) => timeText(crowd.waits.p999)),
-    goalTable(rows),
+    standingTable(rows),
   ];
   return parts
     .filter(lines => lines.length > 0)
     .map(lines => lines.join("\n"))
     .join("\n\n");
+}
+
+function standingTable(rows: readonly Row[]): string[] {
+  const judged = rows.filter(row => row.standing !== undefined);
+  const cells = judged.map(row => [row.what.trim(), textOf(row.ratio ?? row.measured), standingText(row)]);
+  return cells.length === 0 ? [] : columns(["what", "speed-up", "baseline"], cells);
 }
 
 /** A table with one line per workload and one column per number of processes or Workers. */

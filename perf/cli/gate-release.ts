@@ -1,4 +1,4 @@
-import { RELEASES } from "../../spec/compat/releases.ts";
+import { LAST_RELEASE } from "../../spec/compat/releases.ts";
 import type { Side } from "../compare/pair.ts";
 import { checkOut, thisTree } from "../compare/revision.ts";
 import type { CountChange } from "../count/change.ts";
@@ -19,7 +19,7 @@ export async function gateOnRelease({ names, options }: Call): Promise<number> {
     patternsOf(options.only),
     name => `unknown probe ${name}; choose from ${all.join(", ")}`,
   );
-  const { name, commit } = RELEASES.at(-1)!;
+  const { name, commit } = LAST_RELEASE;
   const accepted = readAccepted(name);
   using session = new Session();
   let changes: CountChange[];

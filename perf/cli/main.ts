@@ -7,7 +7,6 @@ import { bisectCommand } from "./run-bisect.ts";
 import { compareCommand } from "./run-compare.ts";
 import { countCommand } from "./run-count.ts";
 import { dashboardCommand } from "./run-dashboard.ts";
-import { floorsCommand } from "./run-floors.ts";
 import { gateCommand } from "./run-gate.ts";
 import { publishCommand } from "./run-publish.ts";
 import { recordCommand } from "./run-record.ts";
@@ -16,7 +15,6 @@ import { suiteCommand } from "./run-suite.ts";
 import { trendCommand } from "./run-trend.ts";
 
 const COMMANDS: Readonly<Record<string, Command>> = {
-  floors: floorsCommand,
   compare: compareCommand,
   count: countCommand,
   gate: gateCommand,

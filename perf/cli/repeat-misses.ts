@@ -1,6 +1,7 @@
 import { keysOf } from "../history/baseline.ts";
 import type { RecordedRow } from "../history/recording.ts";
 import type { Repeat } from "../run/row.ts";
+import { scoreOf } from "../run/speed-up.ts";
 
 const MAX_REPEATS = 2;
 
@@ -29,7 +30,7 @@ export async function repeatMisses(
         const repeat = repeatOf(again, result.why);
         const repeats = [...(miss.repeats ?? []), repeat];
         const hasHeld = repeat.failed === undefined && again?.standing === "above";
-        const isConfirmed = repeats.some(({ ratio, failed }) => (ratio ?? failed) !== undefined);
+        const isConfirmed = repeats.some(({ score, failed }) => (score ?? failed) !== undefined);
         judged[at] = { ...miss, repeats, standing: hasHeld ? "above" : isConfirmed ? "below" : "unsure" };
       }
     }
@@ -45,5 +46,5 @@ function needsRepeat({ standing, repeats = [] }: RecordedRow): boolean {
 
 function repeatOf(row: RecordedRow | undefined, why: string | undefined): Repeat {
   if (why !== undefined || row === undefined) return { failed: why ?? "the row is missing" };
-  return row.standing === undefined ? {} : { ratio: row.ratio!.median };
+  return row.standing === undefined || row.standing === "machine" ? {} : { score: scoreOf(row)! };
 }

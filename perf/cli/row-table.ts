@@ -5,7 +5,7 @@ import { columns } from "./columns.ts";
 import { standingText } from "./standing-text.ts";
 import { throughputOf } from "./throughput.ts";
 
-const HEADS = ["what", "measured", "throughput", "limit or peer", "speed-up", "baseline", "floor", "goal", "reached"];
+const HEADS = ["what", "measured", "throughput", "limit or peer", "speed-up", "baseline"];
 
 /** Formats rows as a table, with each row's notes below it. */
 export function rowTable(rows: readonly Row[]): string {
@@ -22,7 +22,6 @@ function notesOf({ calls, limit, note }: Row): string[] {
 
 function cellsOf(row: Row): string[] {
   const limit = row.limit === undefined ? "" : `${textOf(row.limit.measured, row.unit)} ${row.limit.what}`;
-  const reached = row.reached === undefined ? "" : row.reached ? "yes" : "no";
   return [
     row.what,
     textOf(row.measured, row.unit),
@@ -30,8 +29,5 @@ function cellsOf(row: Row): string[] {
     limit,
     row.ratio ? textOf(row.ratio) : "",
     standingText(row),
-    String(row.floor ?? ""),
-    row.goal ?? "",
-    reached,
   ];
 }

@@ -1,4 +1,4 @@
-import { type Answer, bisect } from "../compare/bisect.ts";
+import { type Answer, bisect, classify } from "../compare/bisect.ts";
 import { type ComparisonOptions, compare } from "../compare/comparison.ts";
 import type { Side } from "../compare/pair.ts";
 import { between, RevisionError, resolveRevision, subjectOf } from "../compare/revision.ts";
@@ -12,15 +12,15 @@ import { Session } from "./session.ts";
 
 const HELP = `bun perf bisect PROBE --good REVISION [--bad REVISION] [options]
 
-Finds the commit that made a probe slower. It first confirms that the bad revision (default HEAD) is slower than the
-good one, then bisects the commits between them. A commit is bad if its time is closer to the bad revision's. A commit
-that does not build or run is replaced by a neighbour. If several candidates remain, all are listed. The exit code is 0
-if a single commit is found, otherwise 1.
+Finds the commit that made a probe slower, or faster. It first confirms that the bad revision (default HEAD) differs from
+the good one, which is the older, then bisects the commits between them. A commit is bad if its time is closer to the bad
+revision's. A commit that does not build or run is replaced by a neighbour. If several candidates remain, all are listed.
+The exit code is 0 if a single commit is found, otherwise 1.
 
 ${PAIR_HELP}`;
 
 export const bisectCommand: Command = {
-  about: "find the commit that made a probe slower",
+  about: "find the commit that made a probe slower or faster",
   help: HELP,
   names: { max: 1, hint: "use --good and --bad to name revisions" },
   options: { ...PAIR_OPTIONS, good: { type: "string" }, bad: { type: "string" } },
@@ -82,12 +82,11 @@ async function search(probe: string, revisions: readonly string[], call: Call): 
   }
   if (whole === undefined) throw new UsageError(`cannot compare the bad revision with the good one: ${why}`);
   log(`${revisions.length - 1} commits; bad against good: ${formatChange(whole)}`);
-  if (whole.verdict !== "regressed") {
-    log("no regression found, so there is nothing to bisect");
+  if (whole.verdict !== "regressed" && whole.verdict !== "improved") {
+    log("no change found, so there is nothing to bisect");
     printJson({ whole });
     return 1;
   }
-  const half = Math.sqrt(1 + whole.change) - 1;
   const measured = new Map<string, Measured>();
   const { steps, ...result } = await bisect(
     revisions,
@@ -98,13 +97,14 @@ async function search(probe: string, revisions: readonly string[], call: Call): 
       const summary = here.found === undefined ? `can't be measured: ${here.why}` : formatChange(here.found);
       log(`${revision.slice(0, 10)}  ${summary}  ${await subjectOf(revision)}`);
       if (here.found === undefined) return "can't be measured";
-      return here.found.change > half ? "bad" : "good";
+      return classify(here.found.change, whole.change);
     },
     signal,
   );
   printJson({ whole, ...result, steps: steps.map(step => ({ ...step, ...measured.get(step.revision) })) });
   if (result.brokenOff) log("interrupted");
-  log(result.among.length === 1 ? "first slow commit:" : "the first slow commit is one of:");
+  const first = `first ${whole.change > 0 ? "slow" : "fast"} commit`;
+  log(result.among.length === 1 ? `${first}:` : `the ${first} is one of:`);
   for (const revision of result.among) log(`${revision.slice(0, 10)} ${await subjectOf(revision)}`);
   if (result.brokenOff) return 130;
   return result.among.length === 1 ? 0 : 1;

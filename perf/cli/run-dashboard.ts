@@ -10,7 +10,7 @@ import { type Command, integerOption, UsageError } from "./command.ts";
 
 const HELP = `bun perf dashboard [--serve] [options]
 
-Writes a self-contained HTML file with the last suite run, the last comparison, the history and the noise.
+Writes a self-contained HTML file with the verdict and rows of the last run, the last comparison, the history and the noise.
 
   --out PATH      output file (default build/perf/dashboard.html)
   --serve         serve it on localhost, with fresh data on every request, until Ctrl-C

@@ -1,28 +1,29 @@
+import { root } from "../../scripts/paths.ts";
 import { describeMissing, MAIN_PROGRAMS } from "../../scripts/tools/programs.ts";
-import { thisTree } from "../compare/revision.ts";
 import { ROW_NAMES } from "../contention/workloads.ts";
 import { collect } from "../dashboard/collect.ts";
 import { codeOf, readBaseline, saveBaseline, withResults, withStandings } from "../history/baseline.ts";
 import { currentEnvironment } from "../history/environment.ts";
-import { type Floor, readFloors, withFloor } from "../history/floors.ts";
 import { publish, publishBlocker, publishedRun, withNewBenches } from "../history/published.ts";
 import { mergeRuns, type RecordedRow, type Recording } from "../history/recording.ts";
-import { kindOf, lastRun, saveRun } from "../history/saved-runs.ts";
+import { kindOf, lastRun, saveLatest, saveRun } from "../history/saved-runs.ts";
 import { missingResults, publishedBenches } from "../history/showcase.ts";
+import { missText, verdictOf } from "../history/verdict.ts";
 import { installedVersions } from "../peers/versions.ts";
 import { RATIO } from "../run/row.ts";
+import { isSpeed, scoreOf } from "../run/speed-up.ts";
 import { formatNumber } from "../stats/format.ts";
 import { type Call, type Command, UsageError } from "./command.ts";
 import { contentionText } from "./contention-text.ts";
 import { Progress } from "./progress.ts";
 import { type BenchResult, repeatMisses } from "./repeat-misses.ts";
 import { rowTable } from "./row-table.ts";
-import { runBench } from "./run-bench.ts";
+import { type BenchOptions, runBench } from "./run-bench.ts";
 import { writeDashboard } from "./run-dashboard.ts";
 import { patternsOf, selectNames } from "./select.ts";
 import { Session } from "./session.ts";
-import { repeatsText, standingText, verdictText } from "./standing-text.ts";
-import { allBenches, quickBenches } from "./suite.ts";
+import { repeatsText, standingText } from "./standing-text.ts";
+import { allBenches, needsAllCores, quickBenches } from "./suite.ts";
 import { summaryOf } from "./summary.ts";
 
 const HELP = `bun perf [PATTERN...] [--quick | --full | --published] [--json]
@@ -34,10 +35,11 @@ leaves the slowest benchmarks to --full.
 The first run of a benchmark records this machine's baseline in build/perf/baseline.json. The exit code is 1 if a
 benchmark fails, a row exceeds a budget, or the code has changed and a row is clearly worse than the baseline. Such a row
 is measured again at the end, up to twice, and fails only if it misses every time. The results are always those of the
-first measurement. Goals, and the floors that other processors have reached, are only shown.
+first measurement. A row that is worse with the baseline's own code, or only as much as a copy on all cores, means that
+the machine has changed, and fails nothing.
 
-The last full run is saved in build/perf/run.json and the last quick run in build/perf/quick.json. \`bun perf dashboard\`
-shows the newer one. Benchmarks that fail or are interrupted keep their rows from the previous run.
+The last full run is saved in build/perf/run.json and the last quick run in build/perf/quick.json. Benchmarks that fail or are
+interrupted keep their rows from the previous run. Every run writes build/perf/dashboard.html, with the same verdict.
 
   --quick     few repetitions, for an overview
   --full      all benchmarks, repetitions and peers, for reliable results
@@ -48,7 +50,6 @@ shows the newer one. Benchmarks that fail or are interrupted keep their rows fro
   --readme    update the results and charts in the documentation from build/perf/run.json, without measuring;
               with a pattern, measure benchmarks that the documentation lacks so far, and add their results
   --only A,B  select rows of \`contention\`: ${ROW_NAMES.join(", ")}
-  --floors F  read the floors from this file instead of perf/floors.json
   --json      print JSON lines: the environment, then each row and each failed benchmark; rows that were measured again
               come last, with their "repeats"
   --list      list the benchmarks; with --quick or --published, those of that run`;
@@ -69,7 +70,6 @@ export const suiteCommand: Command = {
     all: { type: "boolean" },
     list: { type: "boolean" },
     only: { type: "string" },
-    floors: { type: "string" },
     accept: { type: "boolean" },
     keep: { type: "boolean" },
     readme: { type: "boolean" },
@@ -81,9 +81,10 @@ export const suiteCommand: Command = {
       return 0;
     }
     if (call.options.readme) {
-      const files = call.names.length === 0 ? publishSavedRun(call) : await publishNew(benches, call);
+      const { files, code } =
+        call.names.length === 0 ? { files: publishSavedRun(), code: 0 } : await publishNew(benches, call);
       console.log(call.options.json ? JSON.stringify({ readme: files[0], files }) : files.join("\n"));
-      return 0;
+      return code;
     }
     if (call.options.only !== undefined && (benches.join() !== CONTENTION || call.options.keep))
       throw new UsageError(
@@ -97,16 +98,17 @@ export const suiteCommand: Command = {
     const recording = await runSuite(benches, call);
     if (isWholeSuite || call.options.keep) saveRecording(recording, before, isWholeSuite);
     if (!call.options.json && (!isWholeSuite || call.options.all)) show(recording);
-    const hasSummary = isWholeSuite && !call.options.json;
-    if (hasSummary) {
-      const data = collect();
-      console.log(`\n${summaryOf({ recording, before, trends: data.trends, dashboard: await writeDashboard(data) })}`);
-    } else if (recording.failed.length > 0) console.error(`failed: ${recording.failed.join(", ")}`);
+    const data = collect();
+    const dashboard = await writeDashboard(data);
+    const { hasFailed, misses } = verdictOf(recording);
+    if (isWholeSuite && !call.options.json)
+      console.log(`\n${summaryOf({ recording, before, trends: data.trends, dashboard })}`);
+    else {
+      if (recording.failed.length > 0) console.error(`failed: ${recording.failed.join(", ")}`);
+      for (const row of misses) console.error(`${missText(row)}: ${row.bench}: ${row.what.trim()}${repeatsText(row)}`);
+    }
     for (const line of await describeMissing(MAIN_PROGRAMS, "benchmarks")) console.error(line);
-    const below = recording.rows.filter(({ standing }) => standing === "below");
-    if (!hasSummary)
-      for (const row of below) console.error(`regressed: ${row.bench}: ${row.what.trim()}${repeatsText(row)}`);
-    return recording.failed.length > 0 || below.length > 0 ? 1 : 0;
+    return hasFailed ? 1 : 0;
   },
 };
 
@@ -141,17 +143,15 @@ function saveRecording(recording: Recording, before: Recording | undefined, isWh
 }
 
 /** Writes the last full run's results into the documentation, and returns the paths written. */
-function publishSavedRun(call: Call): string[] {
+function publishSavedRun(): string[] {
   const recording = lastRun("full");
   const blocker = recording === undefined ? "nothing was measured yet with all repetitions" : publishBlocker(recording);
   if (blocker !== undefined) throw new UsageError(`${blocker}. Run bun perf --published, and then bun perf --readme`);
-  // The floors may have been updated since the run.
-  const floors = floorsOf(call);
-  return publishWithWarnings({ ...recording!, rows: recording!.rows.map(row => withFloor(floors, row)) });
+  return publishWithWarnings(recording!);
 }
 
-/** Measures benchmarks that the published run lacks, adds them to it, and returns the paths written. */
-async function publishNew(benches: readonly string[], call: Call): Promise<string[]> {
+/** Measures benchmarks that the published run lacks, adds them to it, and returns the paths written and the exit code. */
+async function publishNew(benches: readonly string[], call: Call): Promise<{ files: string[]; code: number }> {
   const published = publishedRun();
   const refused = benches.find(
     bench => !publishedBenches().includes(bench) || published.rows.some(row => row.bench === bench),
@@ -162,16 +162,15 @@ async function publishNew(benches: readonly string[], call: Call): Promise<strin
   if (!call.options.json) show(recording);
   const blocker = publishBlocker(recording);
   if (blocker !== undefined) throw new UsageError(blocker);
-  return publishWithWarnings(withNewBenches(published, recording));
+  return {
+    files: publishWithWarnings(withNewBenches(published, recording)),
+    code: verdictOf(recording).hasFailed ? 1 : 0,
+  };
 }
 
 function publishWithWarnings(recording: Recording): string[] {
   for (const result of missingResults(recording.rows)) console.error(`missing from the run: ${result}`);
   return publish(recording);
-}
-
-function floorsOf({ options }: Call): Floor[] {
-  return readFloors(options.floors as string | undefined);
 }
 
 /** Whether to run few repetitions, which is the default when running the whole suite. */
@@ -182,13 +181,14 @@ function isQuick({ names, options }: Call): boolean {
 /** Runs benchmarks sequentially, each in its own process. */
 export async function runSuite(benches: readonly string[], call: Call): Promise<Recording> {
   const { names, options } = call;
-  const floors = floorsOf(call);
   using session = new Session();
   const { directories, signal } = session;
   const progress = new Progress();
   const quick = isQuick(call);
+  const code = codeOf(root);
   const recording: Recording = {
     ...(await currentEnvironment()),
+    code,
     quick,
     versions: await installedVersions(),
     rows: [],
@@ -201,12 +201,9 @@ export async function runSuite(benches: readonly string[], call: Call): Promise<
   );
   const benchOptions = { directories, quick, signal, args: options.only === undefined ? [] : rowNames };
   const completed = new Set<string>();
-  const code = codeOf(thisTree());
   const baseline = readBaseline(recording);
   const measure = async (bench: string): Promise<BenchResult> => {
-    const rows: RecordedRow[] = [];
-    if (signal.aborted) return { rows, why: "interrupted" };
-    const why = await runBench(bench, { ...benchOptions, onRow: row => rows.push(withFloor(floors, row)) });
+    const { rows, why } = await measureBench(bench, benchOptions);
     return { rows: withStandings(options.accept ? {} : baseline, code, rows), why };
   };
   if (options.json) console.log(JSON.stringify({ ...recording, rows: undefined, failed: undefined, ratio: RATIO }));
@@ -231,17 +228,37 @@ export async function runSuite(benches: readonly string[], call: Call): Promise<
   // The repeats come last, so that whatever disturbed the machine has had time to pass.
   const rows = await repeatMisses(recording.rows, (bench, misses) => {
     for (const row of signal.aborted ? [] : misses) {
-      const result = `${formatNumber(row.ratio!.median)}, baseline: ${standingText(row)}`;
+      const result = `${formatNumber(scoreOf(row)!)}, baseline: ${standingText(row)}`;
       console.error(`measuring again: ${bench}: ${row.what.trim()}: ${result}`);
     }
     return measure(bench);
   });
   const complete = rows.filter(({ bench }) => completed.has(bench));
   // Results of code that was edited during the run are of neither version.
-  if (codeOf(thisTree()) === code) saveBaseline(recording, withResults(baseline, code, complete));
+  if (codeOf(root) === code) saveBaseline(recording, withResults(baseline, code, complete));
   if (options.json) for (const row of rows) if (row.repeats !== undefined) console.log(JSON.stringify(row));
   const partial = benches.filter(bench => !completed.has(bench));
-  return { ...recording, rows, ...(partial.length > 0 && { partial }) };
+  const result = {
+    ...recording,
+    rows,
+    ...(partial.length > 0 && { partial }),
+    ...(signal.aborted && { isInterrupted: true }),
+  };
+  saveLatest(result);
+  return result;
+}
+
+/** Runs a benchmark, and adds `allCores` to its speeds if it needs that. */
+async function measureBench(bench: string, options: Omit<BenchOptions, "onRow">): Promise<BenchResult> {
+  // Imported here, so that other commands neither load its library nor allocate its buffers.
+  const probe = needsAllCores(bench) ? (await import("../run/all-cores.ts")).allCoresRate : undefined;
+  const rows: RecordedRow[] = [];
+  if (options.signal.aborted) return { rows, why: "interrupted" };
+  const rateBefore = probe?.();
+  const why = await runBench(bench, { ...options, onRow: row => rows.push(row) });
+  if (probe === undefined) return { rows, why };
+  const allCores = (rateBefore! + probe()) / 2;
+  return { rows: rows.map(row => (isSpeed(row) ? { allCores, ...row } : row)), why };
 }
 
 function show(recording: Recording): void {
@@ -256,7 +273,5 @@ function show(recording: Recording): void {
     console.log(rowTable(others));
   }
   if (scaling.length > 0) console.log(`\n${contentionText(scaling)}`);
-  const judged = rows.filter(row => row.reached !== undefined);
-  const goals = `${judged.filter(row => row.reached).length} of ${judged.length} goals reached`;
-  console.log(`\n${verdictText(rows)}${judged.length > 0 ? `; ${goals}` : ""}`);
+  console.log(`\n${verdictOf(recording).text}`);
 }

@@ -1,7 +1,9 @@
 import { resolveRevision } from "../compare/revision.ts";
+import { withCommitCounts } from "../history/commit-counts.ts";
 import { HISTORY, HistoryError, readHistory } from "../history/line.ts";
 import { addMark, MARKS, readMarks } from "../history/marks.ts";
-import { anchorText, MIN_TREND_LINES, type Shift, type Trend, trendsOf } from "../history/trend.ts";
+import { anchorText, MIN_TREND_LINES, type Trend, trendsOf } from "../history/trend.ts";
+import { endText, searchCommand, shiftText } from "../history/trend-text.ts";
 import { PROBES } from "../probes/list.ts";
 import { currentName } from "../run/former-names.ts";
 import { columns } from "./columns.ts";
@@ -13,7 +15,7 @@ const HELP = `bun perf trend [PATTERN...] [options]
 Finds level shifts of each probe in perf/history.jsonl, using E-divisive with a permutation test. It needs at least
 ${MIN_TREND_LINES} lines per probe. A mark in perf/marks.json records the reason for a known shift.
 
-  --mark PROBE@REVISION --why TEXT    mark a shift as explained
+  --mark PROBE@REVISION --why TEXT    mark a shift as explained; REVISION is the end of its range
   --file PATH                         history file (default perf/history.jsonl)
   --marks PATH                        marks file (default perf/marks.json)
   --json                              print the trends as JSON`;
@@ -36,7 +38,7 @@ export const trendCommand: Command = {
     const probes = [...new Set(all.map(({ probe }) => probe))];
     const noMatch = (pattern: string) => `the history has no probe ${pattern}; choose from ${probes.join(", ")}`;
     const shown = all.length === 0 ? [] : selectNames(probes, call.names, noMatch);
-    const trends = all.filter(({ probe }) => shown.includes(probe));
+    const trends = withCommitCounts(all.filter(({ probe }) => shown.includes(probe)));
     if (call.options.json) console.log(JSON.stringify(trends));
     else show(trends);
     return 0;
@@ -68,20 +70,23 @@ function show(trends: readonly Trend[]): void {
     console.log("no history yet: run bun perf record to start one");
     return;
   }
-  const cells = trends.map(({ probe, machine, anchor, lines, shifts }) => [
-    probe,
-    machine,
-    anchorText(anchor),
-    String(lines.length),
-    lines.at(-1)!.ratio.toFixed(3),
-    lines.length < MIN_TREND_LINES
+  const cells = trends.map(trend => [
+    trend.probe,
+    trend.machine,
+    anchorText(trend.anchor),
+    String(trend.lines.length),
+    trend.lines.at(-1)!.ratio.toFixed(3),
+    trend.lines.length < MIN_TREND_LINES
       ? `not enough lines yet: ${MIN_TREND_LINES} are needed`
-      : shifts.map(shiftText).join("; ") || "none",
+      : String(trend.shifts.length || "none"),
+    endText(trend),
   ]);
-  console.log(columns(["probe", "machine", "anchor", "lines", "time ratio", "shifts"], cells).join("\n"));
-}
-
-function shiftText({ revision, change, p, why }: Shift): string {
-  const percent = `${change < 0 ? "-" : "+"}${Math.abs(change * 100).toFixed(1)}%`;
-  return `${percent} at ${revision.slice(0, 10)} (${why === undefined ? `p ${p.toPrecision(1)}, not marked` : why})`;
+  console.log(columns(["probe", "machine", "anchor", "lines", "time ratio", "shifts", "history"], cells).join("\n"));
+  for (const trend of trends) {
+    for (const shift of trend.shifts) {
+      console.log(`\n${trend.probe}: ${shiftText(shift)}: ${shift.why ?? `p ${shift.p.toPrecision(1)}, not marked`}`);
+      const command = searchCommand(trend, shift);
+      if (command !== undefined) console.log(`  ${command}`);
+    }
+  }
 }

@@ -19,6 +19,7 @@ const ORDER = [
   "peek",
   "get-await",
   "peek-held",
+  "repeated-reads",
   "put-small",
   "eviction",
   "names",
@@ -35,6 +36,7 @@ const ORDER = [
   "collection-updates",
   "csv",
   "everyday",
+  "messages",
   "pauses",
   "crowded",
   "contention",
@@ -66,14 +68,27 @@ const QUICK = [
   "two-processes",
 ];
 
+/** Benchmarks that use one core, or that set `Row.allCores` themselves for the rows that use more. */
+const WITHOUT_ALL_CORES = [
+  ...["sizes", "put-warm", "put-small", "seal", "names", "wait", "latency", "steps", "eviction", "heap", "overhead"],
+  ...["peek", "peek-held", "get-await", "get-refs", "get-large", "codec", "codec-json", "arrow", "tensor"],
+];
+
+/** Whether `bun perf` measures `Row.allCores` for a benchmark. It does for a new one, which may use several cores. */
+export function needsAllCores(bench: string): boolean {
+  return !WITHOUT_ALL_CORES.includes(bench.split(":")[0]!);
+}
+
 /** Benchmarks that run once per variant, such as once per data set. Each run is named `benchmark:variant`. */
 const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   codec: Object.keys({ ...DATA, ...NPM_DATA }),
   collections: Object.keys(DATA_SETS),
   crowded: ["bun", "node", "all-bun", "all-node"],
-  everyday: ["update", "read", "build"],
+  everyday: ["update", "large", "read", "build"],
   "hand-off": ["1MiB", "6MiB", "1MiB-large-heap", "6MiB-large-heap"],
   "mapped-file": ["read", "write", "stream"],
+  "tasks-graphs": ["local", "server", "cluster"],
+  messages: ["encode", "put", "cache", "alone"],
 };
 
 /** Lists all benchmarks: one per file in benches/, or one per variant, such as `codec:small-object`. */

@@ -1,18 +1,19 @@
 import { relative } from "node:path";
 import { changesOf } from "../history/changes.ts";
 import { changeText, overviewOf } from "../history/overview.ts";
-import type { RecordedRow, Recording } from "../history/recording.ts";
-import type { Trend } from "../history/trend.ts";
-import { speedUp } from "../run/speed-up.ts";
+import type { Recording } from "../history/recording.ts";
+import { newestOf, type Trend } from "../history/trend.ts";
+import { countText, verdictOf } from "../history/verdict.ts";
+import { scoreOf } from "../run/speed-up.ts";
 import { formatNumber } from "../stats/format.ts";
 import { columns } from "./columns.ts";
-import { standingText, verdictText } from "./standing-text.ts";
+import { standingText } from "./standing-text.ts";
 
 const WIDTH = 100;
-/** Line limits for regressions or missed goals, and for changed rows, so that the summary and the prompt fit on a 40-line screen. */
+/** Line limits for regressions and for changed rows, so that the summary and the prompt fit on a 40-line screen. */
 const MAX_MISSED_LINES = 9;
 const MAX_CHANGED_LINES = 5;
-/** The width of a row's description in the lists of regressions and missed goals. */
+/** The width of a row's description in the list of regressions. */
 const DESCRIPTION_WIDTH = 42;
 const BARS = "▁▂▃▄▅▆▇█";
 const MAX_BARS = 16;
@@ -36,7 +37,7 @@ export function summaryOf({ recording, before, trends = [], dashboard }: Summary
     ...aligned(overviewOf(recording, before).map(line => [line.label, line.measured, line.comparison, line.change])),
     ...incomplete(recording),
     "",
-    ...verdicts(recording.rows),
+    ...verdicts(recording),
     "",
     ...(before === undefined ? history(trends) : changed(recording, before)),
     "",
@@ -50,7 +51,7 @@ function incomplete({ failed, partial = [] }: Recording): string[] {
   const left = partial.length - failed.length;
   return [
     ...(failed.length > 0 ? [`failed: ${failed.join(", ")}`] : []),
-    ...(left > 0 ? [`interrupted: ${left} ${left === 1 ? "benchmark" : "benchmarks"} did not complete`] : []),
+    ...(left > 0 ? [`interrupted: ${countText(left, "benchmark")} did not complete`] : []),
   ];
 }
 
@@ -61,46 +62,18 @@ function aligned(cells: readonly (readonly string[])[]): string[] {
   return columns(heads, cells).slice(2);
 }
 
-/** Lists the regressions. They fail the run, so the missed goals are only listed if there are none. */
-function verdicts(rows: readonly RecordedRow[]): string[] {
-  if (rows.every(({ standing }) => standing === undefined)) return missedGoals(rows, MAX_MISSED_LINES);
-  const below = rows.filter(({ standing }) => standing === "below");
-  if (below.length === 0) return [verdictText(rows), ...missedGoals(rows, MAX_MISSED_LINES - 1)];
-  const cells = below.map(row => [
+/** States the verdict, and lists the regressions. */
+function verdicts(recording: Recording): string[] {
+  const { text, misses } = verdictOf(recording);
+  if (misses.length === 0) return [text];
+  const cells = misses.map(row => [
     `  ${row.bench}`,
     truncate(row.what.trim(), DESCRIPTION_WIDTH),
-    formatNumber(row.ratio!.median),
+    formatNumber(scoreOf(row)!),
     `baseline: ${standingText(row)}`,
   ]);
-  const names = below.map(({ bench }) => bench);
-  return [`${verdictText(rows)}; see bun perf --help`, ...limitLines(aligned(cells), names, MAX_MISSED_LINES)];
-}
-
-/**
- * Lists the missed goals, one line per benchmark, showing how many goals it missed and the first of them. All codec
- * data sets count as one benchmark.
- */
-function missedGoals(rows: readonly RecordedRow[], maxLines: number): string[] {
-  const judged = rows.filter(row => row.reached !== undefined);
-  if (judged.length === 0) return ["no row with a goal was measured"];
-  const missing = judged.filter(row => !row.reached);
-  if (missing.length === 0) return [`${judged.length} of ${judged.length} goals reached`];
-  const groups = [...Map.groupBy(missing, ({ bench }) => bench.split(":")[0]!)];
-  const cells = groups.map(([bench, group]) => {
-    const row = group[0]!;
-    return [
-      `  ${bench}${group.length > 1 ? ` (${group.length})` : ""}`,
-      truncate(row.what.trim(), DESCRIPTION_WIDTH),
-      formatNumber(speedUp(row) ?? Number.NaN),
-      `goal: ${row.goal}`,
-    ];
-  });
-  const names = groups.map(([bench]) => bench);
-  const several = groups.some(([, group]) => group.length > 1) ? ", showing the first per benchmark:" : "";
-  return [
-    `${missing.length} of ${judged.length} goals missed${several}`,
-    ...limitLines(aligned(cells), names, maxLines),
-  ];
+  const names = misses.map(({ bench }) => bench);
+  return [`${text}; see bun perf --help`, ...limitLines(aligned(cells), names, MAX_MISSED_LINES)];
 }
 
 /** Draws the recorded times of two probes per line, each with the last time as a share of the first. */
@@ -114,17 +87,18 @@ function history(trends: readonly Trend[]): string[] {
   });
   const lines = cells.flatMap((left, i) => (i % 2 === 0 ? [[...left, ...(cells[i + 1] ?? ["", "", ""])]] : []));
   return [
-    "history: time by revision, and the last relative to the first; for details: bun perf trend",
+    `history up to ${newestOf(shown)!.lines.at(-1)!.revision.slice(0, 7)}: time by revision, and the last relative to the first; see bun perf trend`,
     ...aligned(lines),
   ];
 }
 
 function changed(recording: Recording, before: Recording): string[] {
   const changes = changesOf(before, recording);
-  const cells = changes.map(({ bench, what, times }) => [`  ${changeText(times)}`, `${bench}: ${what}`]);
+  const cells = changes.map(change => [`  ${changeText(change)}`, `${change.bench}: ${change.what}`]);
   const run = `the run of ${before.at.slice(0, 16).replace("T", " ")} UTC (${before.revision.slice(0, 7)})`;
   if (cells.length === 0) return [`no row clearly differs from ${run}`];
   const count = cells.length === 1 ? "1 row differs" : `${cells.length} rows differ`;
+  if (changes.every(({ isMachine }) => isMachine)) return [`the machine has changed: ${count} from ${run}`];
   const names = changes.map(({ bench }) => bench);
   return [
     `${count} from ${run}; to test the code: bun perf compare`,

@@ -21,7 +21,7 @@ export class BenchNode implements AsyncDisposable {
     this.directory = join(runDirectory, name);
     mkdirSync(this.directory, { recursive: true, mode: 0o700 });
     const tokens = join(this.directory, "tokens");
-    writeFileSync(tokens, "write only-known-in-this-run\n", { mode: 0o600 });
+    writeFileSync(tokens, "write only-known-in-this-run\nnode the-secret-of-this-run\n", { mode: 0o600 });
     const listen = ["--listen", "127.0.0.1:0", "--token-file", tokens];
     this.#arguments = ["serve", STORE, "--directory", this.directory, "--capacity", capacity, ...listen, ...options];
   }

@@ -1,5 +1,10 @@
-/** The result of testing one revision during a bisection. "bad" means that it has the regression. */
+/** The result of testing one revision during a bisection. "bad" means that it has the new speed. */
 export type Answer = "good" | "bad" | "can't be measured";
+
+/** Classifies a revision by its relative change in time. `whole` is that of the bad revision, in either direction. */
+export function classify(change: number, whole: number): Answer {
+  return Math.log1p(change) / Math.log1p(whole) > 0.5 ? "bad" : "good";
+}
 
 /** A revision that was measured. */
 export interface Step {

@@ -12,9 +12,6 @@ export const ONE: Team = { kind: "processes", count: 1 };
 export const TWO: Team = { kind: "processes", count: 2 };
 export const EIGHT: Team = { kind: "processes", count: 8 };
 
-/** Speed-up goals for two processes over one. The other workloads only have floors. */
-const TWO_VS_ONE: Partial<Record<WorkloadName, number>> = { put: 1.8, replace: 1.6 };
-const EIGHT_VS_TWO = 0.9;
 /** If background load takes this fraction of the cores, results with more processes than cores are inconclusive. */
 const BUSY = 0.1;
 
@@ -48,14 +45,9 @@ export class ContentionRows {
       const row = this.#row(work, about, team);
       if (team === ONE) return row;
       if (team === EIGHT) return { ...row, ...this.#eightVsTwo(work) };
-      const ratio = row.crowd!.besideOne!;
-      return {
-        ...row,
-        ...this.#vsOne(work, ratio),
-        goal: team === TWO ? TWO_VS_ONE[work] : undefined,
-      };
+      return { ...row, ...this.#vsOne(work, row.crowd!.besideOne!) };
     });
-    if (isControl) return rows.map(({ goal: _goal, ...row }) => row);
+    if (isControl) return rows;
     return [...rows, this.#slowest(work)];
   }
 
@@ -88,7 +80,7 @@ export class ContentionRows {
     const two = this.#totals(work, TWO);
     const ratio = sampleOfKnown(relativeToMedian(this.#totals(work, EIGHT), two));
     const limit = { what: "two processes", measured: sampleOfKnown(two) };
-    return { limit, ratio, goal: EIGHT_VS_TWO, isInconclusive: this.#isUnsure(EIGHT) };
+    return { limit, ratio, isInconclusive: this.#isUnsure(EIGHT) };
   }
 
   #slowest(work: WorkloadName): Result {

@@ -11,7 +11,7 @@ export interface Workload {
   every: number;
   /**
    * Marks a control workload, whose processes share no data. It shows how well the runtime and the machine can scale,
-   * and has no performance goals.
+   * and has no row for its slowest process.
    */
   isControl?: true;
   /** Fills the new store. The caller then closes it, so that no process holds refs to the objects. */
@@ -42,7 +42,7 @@ function choices(count: number, thread: number): Uint16Array {
 }
 
 function fillUnpinned(store: Store): void {
-  for (const name of unpinned) store.put(VALUE, { name });
+  for (const name of unpinned) store.put(VALUE, { name, pin: false });
 }
 
 function fillPinned(store: Store): void {
@@ -87,7 +87,7 @@ export const WORKLOADS = {
       return count => {
         for (let i = 0; i < count; i++, at++) {
           const name = unpinned[chosen[at % CHOICES]!]!;
-          if (replaces[at % CHOICES]) store.put(VALUE, { name, replace: true });
+          if (replaces[at % CHOICES]) store.put(VALUE, { name, replace: true, pin: false });
           else read(store, name);
         }
       };
@@ -98,7 +98,7 @@ export const WORKLOADS = {
     options: { capacity: "16MiB" },
     every: 4,
     fill(store) {
-      while (store.stats().evictedTotal === 0) for (let i = 0; i < 1_000; i++) store.put(0);
+      while (store.stats().evictedTotal === 0) for (let i = 0; i < 1_000; i++) store.put(0, { pin: false });
     },
     start: store => count => {
       for (let i = 0; i < count; i++) store.put(0);

@@ -27,7 +27,7 @@ export const CROWDS = {
   objects: {
     size: 1_000_000,
     counted: 50_000,
-    add: ({ other }, count) => repeat(count, i => other.put(i, { name: `object ${i}` })),
+    add: ({ other }, count) => repeat(count, i => other.put(i, { name: `object ${i}`, pin: false })),
   },
   refs: { size: 200_000, counted: 10_000, add: ({ store }, count) => each(count, i => store.put(i)) },
   pins: {

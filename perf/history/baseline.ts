@@ -1,13 +1,12 @@
 /** This machine's own earlier results. A row that is clearly worse than them, or exceeds its budget, fails the run. */
 import { availableParallelism } from "node:os";
-import type { Side } from "../compare/pair.ts";
-import { BUDGET, type Standing, TARGET } from "../run/row.ts";
+import { BUDGET, type Standing } from "../run/row.ts";
 import { readSaved, save } from "../run/saved.ts";
-import { conclusiveRatio, directionOf } from "../run/speed-up.ts";
+import { directionOf, scoreOf } from "../run/speed-up.ts";
 import { median } from "../stats/median.ts";
 import type { Sample } from "../stats/sample.ts";
-import { artifactOf } from "./artifact.ts";
-import { hasSpread } from "./changes.ts";
+import { hashOf } from "./artifact.ts";
+import { hasSpread, machineFactor } from "./changes.ts";
 import type { RecordedRow, Recording } from "./recording.ts";
 
 const FILE = "baseline.json";
@@ -15,13 +14,15 @@ const FILE = "baseline.json";
 const MIN_FACTOR = 1.4;
 const MIN_FACTOR_WITHOUT_SPREAD = 2;
 const MAX_RESULTS = 5;
-const SOURCES = ["src/**/*", "perf/**/*.{ts,c,py}", "package.json", "bun.lock", "bunfig.toml"];
-/** The environment variables that can change what the code does. */
-const VARIABLES = /^(PLASMID_(?!PERF_)|BUN_|NODE_|LD_)/;
+/** The core counts by its sources, because another compiler is a change of the machine. */
+const SOURCES = ["src/**/*", "csrc/**/*", "perf/**/*.{ts,c,py}", "CMake*", "package.json", "bun.lock", "bunfig.toml"];
+/** The environment variables that change what the code does. Those for paths and certificates differ between shells. */
+const VARIABLES = /^(PLASMID_(?!PERF_|TEST_|DIRECTORY$)|BUN_JSC_|(BUN|NODE)_OPTIONS$|LD_PRELOAD$)/;
 
 interface Result {
   measured: Sample;
-  ratio: Sample;
+  ratio?: Sample | undefined;
+  allCores?: number | undefined;
 }
 
 interface Entry {
@@ -36,10 +37,10 @@ interface Entry {
 /** The entries of rows, by key. */
 export type Entries = Record<string, Entry>;
 
-/** Identifies the code under test: the library, the sources, the benchmarks and their environment variables. */
-export function codeOf(side: Side, env: NodeJS.ProcessEnv = process.env): string {
+/** Identifies the code under test: the sources, the benchmarks and their environment variables. */
+export function codeOf(tree: string, env: NodeJS.ProcessEnv = process.env): string {
   const variables = Object.entries(env).filter(([name]) => VARIABLES.test(name));
-  return `${artifactOf(side, ...SOURCES)}-${Bun.hash(JSON.stringify(variables.sort())).toString(16)}`;
+  return hashOf(JSON.stringify(variables.sort()), tree, SOURCES);
 }
 
 /** Results are only comparable with the same processor, kernel, runtimes and repetitions. */
@@ -63,29 +64,43 @@ export function keysOf(rows: readonly RecordedRow[]): string[] {
   return names.map((name, i) => `${name} #${names.slice(0, i).filter(other => other === name).length}`);
 }
 
-/** Adds the standing of each row that has a conclusive ratio, and the ratio in its baseline. */
+/** Adds the standing of each row that has a score, and the score in its baseline. */
 export function withStandings(entries: Entries, code: string, rows: readonly RecordedRow[]): RecordedRow[] {
   const keys = keysOf(rows);
   return rows.map((row, i) => {
-    if (conclusiveRatio(row) === undefined) return row;
+    if (scoreOf(row) === undefined) return row;
     const entry = entries[keys[i]!];
-    const baseline = entry && median(entry.results.map(({ ratio }) => ratio.median));
+    const baseline =
+      entry &&
+      median(
+        entry.results.flatMap(result => (row.tolerated === undefined ? result.ratio : result.measured)?.median ?? []),
+      );
     return { ...row, ...(baseline !== undefined && { baseline }), standing: standingOf(row, entry, code) };
   });
 }
 
 function standingOf(row: RecordedRow, entry: Entry | undefined, code: string): Standing {
-  const isWithinLimit = row.ratio!.median >= 1;
-  if (row.limit?.what === BUDGET) return isWithinLimit ? "above" : "below";
+  if (row.limit?.what === BUDGET) return row.ratio!.median >= 1 ? "above" : "below";
   if (entry === undefined) return "new";
-  if (row.limit?.what === TARGET && isWithinLimit) return "above";
+  if (row.tolerated !== undefined && row.measured.median <= row.tolerated) return "above";
   // The ratio alone falls if the peer has a good run, and the measurement alone if the machine is busy.
   const better = entry.results.filter(
-    ({ ratio, measured }) => isWorse(row.ratio!, ratio, "more") && isWorse(row.measured, measured, directionOf(row)),
+    ({ ratio, measured }) =>
+      (!row.ratio || !ratio || isWorse(row.ratio, ratio, "more")) && isWorse(row.measured, measured, directionOf(row)),
   );
   if (better.length <= entry.results.length / 2) return "above";
   // Code cannot be slower than itself.
-  return code === entry.code || code === entry.held ? "unsure" : "below";
+  if (code === entry.code || code === entry.held) return "machine";
+  const unexplained = better.filter(result => isWorse(row.measured, expectedOf(result, row), directionOf(row)));
+  return unexplained.length <= entry.results.length / 2 ? "machine" : "below";
+}
+
+/** What the code of an earlier result would measure now, if the machine's cores have become slower together. */
+function expectedOf(result: Result, row: RecordedRow): Sample {
+  const speed = Math.min(1, machineFactor(result.allCores, row.allCores));
+  const scale = directionOf(row) === "more" ? speed : 1 / speed;
+  const { median, low, high } = result.measured;
+  return { ...result.measured, median: median * scale, low: low * scale, high: high * scale };
 }
 
 /** Whether the medians are far apart, and each is outside the other's spread. */
@@ -102,11 +117,11 @@ function isWorse(now: Sample, before: Sample, direction: "more" | "less"): boole
 export function withResults(before: Entries, code: string, rows: readonly RecordedRow[]): Entries {
   const entries = { ...before };
   for (const [i, key] of keysOf(rows).entries()) {
-    const { measured, ratio, standing, limit } = rows[i]!;
+    const { measured, ratio, allCores, standing, limit } = rows[i]!;
     if (standing === undefined || limit?.what === BUDGET) continue;
     const entry = standing === "new" ? { code, results: [] } : entries[key]!;
     if (entry.code === code)
-      entries[key] = { ...entry, results: [...entry.results, { measured, ratio: ratio! }].slice(-MAX_RESULTS) };
+      entries[key] = { ...entry, results: [...entry.results, { measured, ratio, allCores }].slice(-MAX_RESULTS) };
     else if (standing === "above") entries[key] = { ...entry, held: code };
   }
   return entries;

@@ -11,7 +11,7 @@ export const SCHEMA = 1;
  * A line of perf/history.jsonl: a probe compared with a fixed reference revision (the anchor), or a benchmark row
  * compared with its baseline. docs/internals/benchmark-harness.md describes the fields.
  */
-export interface HistoryLine extends Omit<Environment, "load"> {
+export interface HistoryLine extends Omit<Environment, "load" | "code"> {
   schema: number;
   /** SHA-256 of the library and of the sources in src/, the first 16 digits. */
   artifact: string;

@@ -6,7 +6,7 @@ import { currentName } from "../run/former-names.ts";
 /** Explains a known, lasting change in a probe's speed, so that the change is no longer reported as new. */
 export interface Mark {
   probe: string;
-  /** The first revision with the new speed. */
+  /** The first measured revision with the new speed. */
   revision: string;
   why: string;
 }

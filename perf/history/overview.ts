@@ -1,7 +1,7 @@
 /** The headline rows that open both the summary and the dashboard. */
 import { speedUp } from "../run/speed-up.ts";
 import { formatNumber, textOf } from "../stats/format.ts";
-import { timesOf } from "./changes.ts";
+import { type Change, changeOf } from "./changes.ts";
 import type { RecordedRow, Recording } from "./recording.ts";
 
 export interface Headline {
@@ -36,21 +36,23 @@ export interface OverviewLine {
   measured: string;
   /** Such as "2.50 times faster than lmdb". Empty if no peer was measured. */
   comparison: string;
-  /** How the ratio to the peer has changed. Empty if the previous run lacks the row. */
+  /** How the ratio to the peer has changed. Empty unless both runs measured the row. */
   change: string;
-  /** The factor of a clear improvement since the previous run; 1 if there is no clear change. */
+  /** The factor of a clear improvement of the code since the previous run; 1 if there is none. */
   improvement: number;
 }
 
 /** Lists the headlines that a run has measured. */
-export function overviewOf({ rows }: Recording, previous: Recording | undefined): OverviewLine[] {
+export function overviewOf(recording: Recording, previous: Recording | undefined): OverviewLine[] {
   return HEADLINES.flatMap(headline => {
-    const row = rowOf(rows, headline);
+    const row = rowOf(recording.rows, headline);
     if (row === undefined) return [];
     const before = rowOf(previous?.rows ?? [], { ...headline, what: row.what.trim(), peer: row.limit?.what ?? "" });
-    const isComparable = before !== undefined && before.limit?.what === row.limit?.what;
-    const improvement = isComparable ? timesOf(before, row) : 1;
-    const change = isComparable ? changeText(improvement) : "";
+    const isFresh = !recording.earlier?.includes(row.bench);
+    const isComparable = isFresh && before !== undefined && before.limit?.what === row.limit?.what;
+    const found = isComparable ? changeOf(previous!, before, recording, row) : undefined;
+    const improvement = found === undefined || found.isMachine ? 1 : found.times;
+    const change = found === undefined ? "" : changeText(found);
     return [
       { label: headline.label, row, measured: measuredText(row), comparison: comparisonText(row), change, improvement },
     ];
@@ -78,8 +80,8 @@ function comparisonText(row: RecordedRow): string {
   return factor === "1.00" ? `as fast as ${peer}` : `${factor} times ${times > 1 ? "faster" : "slower"} than ${peer}`;
 }
 
-/** Describes a factor of improvement. */
-export function changeText(times: number): string {
+export function changeText({ times, isMachine }: Change): string {
+  if (isMachine) return "machine changed";
   if (times === 1) return "no clear change";
   return `${formatNumber(Math.max(times, 1 / times))} times ${times > 1 ? "better" : "worse"}`;
 }

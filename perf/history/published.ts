@@ -55,8 +55,8 @@ export function publish({ rows, ...environment }: Recording, tree = root): strin
   const benches = publishedBenches();
   const lines = rows
     .filter(({ bench }) => benches.includes(bench))
-    .map(({ bench, what, unit, better, measured, limit, ratio, floor, goal, reached, calls }) =>
-      JSON.stringify({ bench, what, unit, better, measured, limit, ratio, floor, goal, reached, calls }, withSixDigits),
+    .map(({ bench, what, unit, better, measured, limit, ratio, calls }) =>
+      JSON.stringify({ bench, what, unit, better, measured, limit, ratio, calls }, withSixDigits),
     );
   const json = `${JSON.stringify(environment).slice(0, -1)},"rows":[\n${lines.join(",\n")}\n]}\n`;
   // Format the pages from the rounded values in the JSON, because a test compares them with that file. Write nothing

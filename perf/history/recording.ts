@@ -12,6 +12,8 @@ export interface Environment {
   revision: string;
   /** Whether the checkout had uncommitted changes. */
   dirty: boolean;
+  /** Identifies the code under test (`codeOf`). Only runs of the suite have it. */
+  code?: string | undefined;
   machine: string;
   bun: string;
   compiler: string;
@@ -26,6 +28,8 @@ export interface Recording extends Environment {
   rows: RecordedRow[];
   /** Benchmarks that failed. */
   failed: string[];
+  /** Whether Ctrl-C stopped the run. */
+  isInterrupted?: boolean;
   /** Benchmarks whose rows were carried over from an earlier run. */
   earlier?: string[];
   /** For each benchmark from another run, the environment in which it ran. */
@@ -41,9 +45,14 @@ export function environmentOf(recording: Recording, bench: string): Environment 
   return recording.settings?.[bench] ?? recording;
 }
 
-/** Returns whichever of the two runs is newer. The dashboard shows that one. */
-export function newer(full: Recording | undefined, quick: Recording | undefined): Recording | undefined {
-  return full === undefined || (quick !== undefined && quick.at > full.at) ? quick : full;
+/** Formats the code of a measurement, such as "1234567890 and changes". */
+export function revisionText({ revision, dirty }: Pick<Environment, "revision" | "dirty">): string {
+  return `${revision.slice(0, 10)}${dirty ? " and changes" : ""}`;
+}
+
+/** Returns the newer of two runs, or the first if they started at the same time. */
+export function newer(a: Recording | undefined, b: Recording | undefined): Recording | undefined {
+  return a === undefined || (b !== undefined && b.at > a.at) ? b : a;
 }
 
 /**
@@ -65,6 +74,6 @@ export function mergeRuns(before: Recording | undefined, after: Recording): Reco
   return { ...environment, rows: [...rows, ...fresh], earlier, settings, ...(partial.length > 0 && { partial }) };
 }
 
-export function pickEnvironment({ at, revision, dirty, machine, bun, compiler, load }: Environment): Environment {
-  return { at, revision, dirty, machine, bun, compiler, load };
+export function pickEnvironment({ at, revision, dirty, code, machine, bun, compiler, load }: Environment): Environment {
+  return { at, revision, dirty, code, machine, bun, compiler, load };
 }

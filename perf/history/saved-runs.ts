@@ -1,11 +1,14 @@
 import { currentName, withCurrentKeys } from "../run/former-names.ts";
 import { readSaved, save } from "../run/saved.ts";
-import type { Recording } from "./recording.ts";
+import { mergeRuns, newer, type Recording } from "./recording.ts";
 
 /** Full and quick runs have separate files, so that a quick run never replaces a full one. */
 export type RunKind = "full" | "quick";
 
 const FILES: Readonly<Record<RunKind, string>> = { full: "run.json", quick: "quick.json" };
+
+/** The latest run of any benchmarks, whether or not its rows were saved. */
+const LATEST = "latest.json";
 
 export function kindOf({ quick }: { quick: boolean }): RunKind {
   return quick ? "quick" : "full";
@@ -17,7 +20,7 @@ export function lastRun(kind: RunKind): Recording | undefined {
 }
 
 /** Reads the run that the last one replaced. @throws SavedFileError */
-export function previousRun(kind: RunKind): Recording | undefined {
+function previousRun(kind: RunKind): Recording | undefined {
   return read(`previous-${FILES[kind]}`);
 }
 
@@ -28,6 +31,18 @@ export function saveRun(recording: Recording, replaced: Recording | undefined): 
   save(file, recording);
 }
 
+export function saveLatest(recording: Recording): void {
+  save(LATEST, recording);
+}
+
+/** Reads the latest run, completed with the saved rows of other benchmarks, and the run before it. @throws SavedFileError */
+export function currentRuns(): { recording: Recording | undefined; previous: Recording | undefined } {
+  const [saved, latest] = [newer(lastRun("full"), lastRun("quick")), read(LATEST)];
+  if (latest !== undefined && newer(saved, latest) === latest)
+    return { recording: mergeRuns(saved, latest), previous: lastRun(kindOf(latest)) };
+  return { recording: saved, previous: saved && previousRun(kindOf(saved)) };
+}
+
 /** Translates the former names of benchmarks in a saved run. */
 export function withCurrentNames(recording: Recording): Recording {
   const { rows, failed, earlier, partial, settings } = recording;
@@ -36,7 +51,7 @@ export function withCurrentNames(recording: Recording): Recording {
     rows: rows.map(row => ({
       ...row,
       bench: currentName(row.bench),
-      // The codec's rows used to start with the name of their data set.
+      // In older saved runs, the codec's rows start with the name of their data set.
       what: row.bench.startsWith("codec:") ? row.what.replace(/^[\w-]+: /, "") : row.what,
     })),
     failed: failed.map(currentName),

@@ -84,66 +84,42 @@ const HEADLINES: readonly Headline[] = [
   },
 ];
 
-/** Selects the rows of new stores and new processes. */
-function firstUse(runtime: "Bun" | "Node.js"): Selection[] {
-  const row = (label: string, variant: string, what: string, more: Partial<Selection> = {}): Selection => ({
-    label,
-    bench: `mapped-file:${variant}`,
-    what: `${what}, ${runtime}`,
-    peer: "",
-    pages: "fresh",
-    ...more,
-  });
-  const { pages: _, ...pageTables } = row("That reader's page tables", "read", "a reader's page tables");
-  const isInReadme = runtime === "Bun";
-  const reads = "get and 100,000 random reads";
-  return [
-    row("Get 256 MiB in huge pages, read 100,000 values", "read", reads, { isInReadme }),
-    row("The same without huge pages", "read", `without huge pages, ${reads}`, { isInReadme }),
-    row("Read 5 million more in huge pages", "read", "5 million more random reads", { pages: "warm" }),
-    pageTables,
-    row("Get and sum 256 MiB", "read", "get and sum 256 MiB"),
-    row("Put 256 MiB", "read", "the first put of 256 MiB"),
-    row("256 puts of 1 MiB", "write", "256 puts of 1 MiB"),
-    row("Allocate, fill and seal 256 MiB", "write", "allocate, fill and seal 256 MiB"),
-    row("Frames of 64 KiB through a channel", "stream", "2 GiB in frames of 64 KiB", { inverse: FRAME_RATE }),
-  ];
+type Runtime = "Bun" | "Node.js";
+
+/** Selects a row of new stores and new processes. */
+function firstUse(label: string, variant: string, what: string): Selection {
+  return { label, bench: `mapped-file:${variant}`, what, peer: "", pages: "fresh" };
 }
 
 function send(size: string, peer: string): Selection {
   return { label: `Send ${size} to another process`, bench: "peers", what: size, peer, pages: "warm" };
 }
 
-/** Selects the rows of streams of frames. */
-function frames(runtime: "Bun" | "Node.js"): Selection[] {
-  const ways = { get: "`get`", "lease.use": "`lease.use`", channel: "a channel", "pool.run": "`pool.run`" };
-  const handOffs = [1, 6].flatMap(mib =>
-    Object.entries(ways).map(([way, label]) => ({
-      label: way === "get" ? `Frames of ${mib} MiB to another process, with ${label}` : `The same with ${label}`,
-      bench: `hand-off:${mib}MiB`,
-      what: `${way}, ${mib} MiB, ${runtime}`,
-      peer: "a ring",
-      isInReadme: runtime === "Bun" && mib === 6 && way === "get",
-    })),
-  );
-  const large = { bench: "hand-off:6MiB-large-heap", what: `get, 6 MiB, large heap, ${runtime}` };
-  const loop = { bench: "put-loop", what: `put of 8 MiB with using, ${runtime}` };
-  const passed = { bench: "pass-refs", what: `pool.run(f, store.put(frame)), 1 MiB, ${runtime}` };
+/** Selects the rows of streams of frames: the usual way, and the slowest. */
+function frames(runtime: Runtime): Selection[] {
+  const row = (label: string, way: string, mib: number): Selection => ({
+    label,
+    bench: `hand-off:${mib}MiB`,
+    what: `${way}, ${mib} MiB, ${runtime}`,
+    peer: "a ring",
+  });
+  const steady = row("Frames of 6 MiB to another process, with `get`", "get", 6);
   return [
-    ...handOffs,
-    { ...large, label: "Frames of 6 MiB with `get`, and 500,000 records in each heap", peer: "a ring" },
-    { ...large, label: "Their 99th percentile per round", what: `${large.what}: 99th`, peer: "a ring" },
-    { ...large, label: "Memory that they touch", what: `${large.what}: memory` },
-    { ...large, label: "Their full garbage collections", what: `${large.what}: full` },
-    { ...loop, label: "A loop of `using ref = store.put(frame)`, 8 MiB each", peer: "put and free" },
-    { ...loop, label: "Memory that it touches", what: `${loop.what}: memory` },
-    { ...passed, label: "A loop of `pool.run(f, store.put(frame))`, 1 MiB each", peer: "pool.run" },
-    { ...passed, label: "Memory that it touches", what: `${passed.what}: memory` },
+    { ...steady, isInReadme: runtime === "Bun" },
+    { ...steady, label: "The first 2 GiB of that stream", what: `${steady.what}: start`, pages: "fresh" },
+    row("Frames of 6 MiB, with `lease.use`", "lease.use", 6),
+    row("Frames of 1 MiB, with `pool.run`", "pool.run", 1),
+    {
+      label: "99th percentile of a frame of 6 MiB, with `get` and a large heap",
+      bench: "hand-off:6MiB-large-heap",
+      what: `get, 6 MiB, large heap, ${runtime}: 99th`,
+      peer: "a ring",
+    },
   ];
 }
 
-/** Selects the rows of the benchmarks that run on both runtimes. Their names end with the runtime. */
-function everyday(runtime: "Bun" | "Node.js"): Selection[] {
+/** Selects the rows of ordinary records, which are measured on both runtimes. Their names end with the runtime. */
+function records(runtime: Runtime): Selection[] {
   const row = (label: string, bench: string, what: string, peer: string) => ({
     label,
     bench,
@@ -156,86 +132,54 @@ function everyday(runtime: "Bun" | "Node.js"): Selection[] {
   return [
     change,
     ...withRedis(change),
+    ...[2, 20, 200].map(kb =>
+      row(`Change a record of ${kb} KB in a map of 40 MB`, "everyday:large", `update a record of ${kb} KB`, "lmdb"),
+    ),
     hit,
     ...withRedis(hit),
-    row("Cache hit, a page of 50 records", "everyday:read", "cache.get of a page of 50 records", "lmdb"),
     row("Encode a page of 50 records", "everyday:read", "encode a page of 50 records", "msgpackr, records"),
+    ...["5 nested records", "200 nested records", "20 records of one of 300 shapes"].map(message =>
+      row(`Encode ${message}`, "messages:encode", `encode, ${message}`, "msgpackr"),
+    ),
     row("Load a cache of 500,000 records", "restart", "load a cache of 500,000 records", "Redis"),
-    row("Save a cache of 500,000 records", "restart", "save a cache of 500,000 records", "Redis"),
   ];
 }
 
-/** The tables of the page of results, by heading. They include the cases in which a peer is faster. */
+/** Selects a wide graph of tasks, and one in which each step waits for the last. */
+function graphs(variant: "local" | "cluster"): Selection[] {
+  return ["shuffle", "stencil"].map(shape => ({
+    label: `A ${shape} of tasks on 16 workers${variant === "cluster" ? " of four nodes" : ""}`,
+    bench: `tasks-graphs:${variant}`,
+    what: shape,
+    peer: "an ideal",
+  }));
+}
+
+const RANDOM_READS = "get and 100,000 random reads";
+const HUGE_READ = "Get 256 MiB in huge pages, read 100,000 values";
+
+/** The tables of the page of results, by heading: the rows that help someone choose, and the worst losses. */
 export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
   Objects: [
-    ...firstUse("Bun"),
+    { ...firstUse(HUGE_READ, "read", `${RANDOM_READS}, Bun`), isInReadme: true },
     {
-      label: "Get and sum 800 MB in a new process",
-      bench: "get-sum",
-      what: "the same beside a file",
-      peer: "read into a buffer",
-      peerLabel: "reading a file in /dev/shm",
+      ...firstUse("The same without huge pages", "read", `without huge pages, ${RANDOM_READS}, Bun`),
+      isInReadme: true,
     },
-    {
-      label: "Put 256 MiB",
-      bench: "put-warm",
-      what: "put of 256 MiB",
-      peer: "TypedArray.set",
-      pages: "warm",
-      inverse: PER_256_MIB,
-    },
+    firstUse("Put 256 MiB", "read", "the first put of 256 MiB, Bun"),
     ...[MAPPED, IPC, "Redis", "LMDB"].map(peer => send("64 MiB", peer)),
-    ...[MAPPED, IPC, "Redis"].map(peer => send("1 KiB", peer)),
-    { label: "Send 1 KiB in quick succession", bench: "peers", what: "messages of 1 KiB", peer: IPC },
-    { label: "Peek at a small object", bench: "peek", what: "peek of 10 bytes: an object", inverse: PER_CALL },
-    { label: "Put a number", bench: "put-small", what: "put(0)", inverse: PER_CALL },
-    { label: "YCSB A (50% updates), 4 processes", bench: "ycsb", what: "YCSB A, 4 clients", peer: "" },
-    { label: "YCSB C (reads only), 4 processes", bench: "ycsb", what: "YCSB C, 4 clients", peer: "" },
+    ...[IPC, "Redis"].map(peer => send("1 KiB", peer)),
     { label: "SharedMap: read one of 1,000,000 records", bench: "collections:products", what: "one record", peer: "" },
-    {
-      label: "Change 100 of 1,000,000 records",
-      bench: "collection-updates",
-      what: "change and publish",
-      peer: "lmdb",
-    },
-    ...everyday("Bun"),
-    { label: "Import 20 MB of CSV (CPU time)", bench: "csv", what: "import 20 MB", peer: "papaparse" },
+    ...records("Bun"),
     { label: "Start a process, put and peek", bench: "start-up", what: "a process that opens a store", peer: "lmdb" },
-    { label: "The same without the code cache", bench: "start-up", what: "the same without the code", peer: "lmdb" },
     { label: "Recover 1,000,000 objects after a crash", bench: "recovery", what: "recovery of 1,000,000" },
   ],
-  "Streams of frames": frames("Bun"),
-  "A crowded store": [
-    ["A message to a process that reads 10,000 channels", "message to a reader", "a reader"],
-    ["A message to a process that reads 10,000 channels", "the same", "Redis"],
-    ["An actor call beside 20,000 pending gets", "actor call, beside 20,000 pending gets", "an empty"],
-    ["A frame of 1 MiB by `get`, beside a million objects", "frame by get", "an empty"],
-  ].map(([label, what, peer]) => ({ label: label!, bench: "crowded:bun", what: what!, peer })),
-  "Live data": [
+  "Streams of frames": [
+    ...frames("Bun"),
     {
-      label: "Longest event loop pause of a reader, with updates of a value of 100 KiB",
-      bench: "pauses",
-      what: "longest turn while following 100 KiB",
-      peer: "a reader",
+      ...firstUse("Frames of 64 KiB through a channel", "stream", "2 GiB in frames of 64 KiB, Bun"),
+      inverse: FRAME_RATE,
     },
-    {
-      label: "The same, with small updates of 1,000,000 records",
-      bench: "pauses",
-      what: "longest turn while following 100 of",
-      peer: "a reader",
-    },
-    {
-      label: "Memory with `retireAfter` and `unsafeReuse`, for 25 MiB six times a second",
-      bench: "pauses",
-      what: "versions in memory",
-    },
-    { label: "The same without `unsafeReuse`", bench: "pauses", what: "the same without unsafeReuse" },
-    {
-      label: "Its forced full garbage collections, in 10 seconds",
-      bench: "pauses",
-      what: "its forced full collections",
-    },
-    { label: "CPU per process of 128 idle followers", bench: "pauses", what: "CPU per process", peer: "8 followers" },
   ],
   "Caches, channels and locks": [
     {
@@ -254,7 +198,12 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       inverse: PER_CALL,
     },
     { label: "Channel, 1 KiB messages", bench: "patterns-channel", what: "channel, 1 KiB, one at a time", peer: IPC },
-    { label: "Channel, 1 MiB messages", bench: "patterns-channel", what: "channel, 1 MiB", peer: IPC },
+    {
+      label: "A message to a process that reads 10,000 channels",
+      bench: "crowded:bun",
+      what: "message to a reader",
+      peer: "a reader",
+    },
     {
       label: "Lock and unlock, uncontended",
       bench: "patterns-sync",
@@ -272,36 +221,14 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
     },
   ],
   "Tasks and actors": [
-    {
+    ...["piscina", WORKER].map(peer => ({
       label: "5,000 empty tasks at once",
       bench: "tasks-calls",
       what: "null task by pool.run, many",
-      peer: "piscina",
-    },
-    {
-      label: "5,000 empty tasks at once",
-      bench: "tasks-calls",
-      what: "null task by pool.run, many",
-      peer: "Bun's Worker",
-    },
+      peer,
+    })),
     ...["piscina", WORKER, "BullMQ"].map(peer => ({ ...ONE_TASK, peer })),
-    {
-      label: "The same, with `submit` and `get`",
-      bench: "tasks-calls",
-      what: "null task, one at a time",
-      peer: "piscina",
-    },
-    {
-      label: "`pool.run` through a server",
-      bench: "tasks-calls",
-      what: "null task in a server's",
-      peer: "an embedded",
-    },
-    ...[
-      ["A task and one that takes its result", "pool.get(g.submit(f.submit())), Bun"],
-      ["Each link of a chain of 1,000 tasks", "each link of a chain of 1,000, Bun"],
-    ].map(([label, what]) => ({ label: label!, bench: "tasks-dependent", what: what!, peer: "pool." })),
-    { label: "CPU per call, 1 ms apart", bench: "tasks-calls", what: "CPU per call", peer: "polling" },
+    { label: "The same through a server", bench: "tasks-calls", what: "null task in a server's", peer: "an embedded" },
     { label: "Actor calls, one at a time", bench: "tasks-calls", what: "actor call, one", peer: "one Worker" },
     {
       label: "Send 100 MB to a task and back",
@@ -310,32 +237,24 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       peer: "postMessage",
       isInReadme: true,
     },
+    ...graphs("local"),
     { label: "Start a pool and run one task", bench: "start-up", what: "from a process's start", peer: "piscina" },
     { label: "The same without the code cache", bench: "start-up", what: "a pool's first result", peer: "piscina" },
   ],
   [ON_NODE]: [
-    ...firstUse("Node.js"),
-    {
-      label: "Read one of 1,000,000 records",
-      bench: "node",
-      what: "one record",
-      peer: "lmdb",
-      isInReadme: true,
-    },
+    firstUse(HUGE_READ, "read", `${RANDOM_READS}, Node.js`),
+    { label: "Read one of 1,000,000 records", bench: "node", what: "one record", peer: "lmdb", isInReadme: true },
     { label: "Private memory that reading them adds to a process", bench: "node", what: "private memory" },
-    { label: "Private memory of an empty process", bench: "node", what: "to an empty process" },
     { label: "Cache hit, one key, decoded each time", bench: "node", what: "cache hit", peer: "ioredis, one" },
     { label: "Cache hit, one key, decoded each time", bench: "node", what: "cache hit", peer: "ioredis, pipelines" },
+    ...records("Node.js"),
     {
-      label: "Send 64 MiB to another process",
-      bench: "node",
-      what: "64 MiB",
-      peer: "child_process",
-      peerLabel: "child_process IPC",
-      pages: "warm",
+      label: "Encode 20 nested records in a process without a store",
+      bench: "messages:alone",
+      what: "encode without a store, 20 nested records",
+      peer: "msgpackr",
     },
     ...frames("Node.js"),
-    ...everyday("Node.js"),
   ],
   Cluster: [
     {
@@ -354,17 +273,12 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       inverse: PER_CALL,
     },
     {
-      label: "Empty tasks on another node, 5,000 at once",
-      bench: "cluster-tasks",
-      what: "empty tasks on another node, many",
-      peer: "local tasks",
-    },
-    {
       label: "Empty tasks on another node, one at a time",
       bench: "cluster-tasks",
       what: "empty tasks on another node, one",
       peer: "local tasks",
     },
+    ...graphs("cluster"),
   ],
 };
 
@@ -372,8 +286,6 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
 export const CODEC_SETS: Readonly<Record<string, string>> = {
   "codec:small-object": "An object with 10 fields",
   "codec:records": "10,000 records with a Date",
-  "codec:graph": "A cyclic graph of 10,000 nodes",
-  "codec:doubles": "An array of 100,000 doubles",
   "codec:tree": "A tree of 9,841 objects",
 };
 

@@ -15,7 +15,11 @@ export const MIN_TREND_LINES = 12;
 export interface Shift {
   /** The index of the first history line with the new speed, among this probe's lines. */
   at: number;
+  /** The last revision measured with the old speed, and the first with the new. Any commit between can be the cause. */
+  since: string;
   revision: string;
+  /** The number of commits in `since..revision`, if this checkout has both. */
+  commits?: number | undefined;
   p: number;
   /** The relative change in time; negative if the probe got faster. */
   change: number;
@@ -25,7 +29,12 @@ export interface Shift {
 
 /** Formats an anchor for display: a revision hash is abbreviated, and a baseline's name is unchanged. */
 export function anchorText(anchor: string): string {
-  return /^[0-9a-f]{40}$/.test(anchor) ? anchor.slice(0, 10) : anchor;
+  return isRevision(anchor) ? anchor.slice(0, 10) : anchor;
+}
+
+/** Whether an anchor is a revision, as for a probe, or the limit of a benchmark's row. */
+export function isRevision(anchor: string): boolean {
+  return /^[0-9a-f]{40}$/.test(anchor);
 }
 
 /** The history of a probe on one machine, measured against one reference revision or baseline (the anchor). */
@@ -37,6 +46,13 @@ export interface Trend {
   lines: HistoryLine[];
   /** Empty if there are fewer than `MIN_TREND_LINES` lines. */
   shifts: Shift[];
+  /** The number of commits from the last line to HEAD, if this checkout has its revision. */
+  commitsAfter?: number | undefined;
+}
+
+/** Returns the trend that was measured last. */
+export function newestOf(trends: readonly Trend[]): Trend | undefined {
+  return trends.toSorted((a, b) => b.lines.at(-1)!.at.localeCompare(a.lines.at(-1)!.at))[0];
 }
 
 /**
@@ -62,6 +78,7 @@ function shiftsOf(lines: HistoryLine[], marks: readonly Mark[]): Shift[] {
     const after = ratios.slice(at, found[i + 1]?.at);
     const { revision, probe } = lines[at]!;
     const why = marks.find(mark => mark.probe === probe && revision.startsWith(mark.revision))?.why;
-    return { at, revision, p, change: Math.expm1(median(after) - median(before)), ...(why !== undefined && { why }) };
+    const change = Math.expm1(median(after) - median(before));
+    return { at, since: lines[at - 1]!.revision, revision, p, change, ...(why !== undefined && { why }) };
   });
 }

@@ -24,8 +24,8 @@ export async function dashboardPicture(): Promise<Pictures> {
   return await withPage(async page => {
     await page.setContent(html);
     await page.evaluate(`location.hash = "history/${SHOWN_PROBE}"`);
-    // The list of change points, without which the picture would miss its purpose.
-    await page.getByRole("listitem").first().waitFor();
+    // The change point, without which the picture would miss its purpose.
+    await page.getByText("bun perf bisect").waitFor();
     return { [DASHBOARD_PICTURE]: await screenshot(page) };
   });
 }
@@ -63,7 +63,7 @@ export async function serverPictures(
       await page.getByRole("link", { name: "Tasks" }).click();
       await page.locator("tbody a", { hasText: "resizeImage" }).first().waitFor();
       await page.mouse.move(0, 0);
-      await page.setViewportSize({ width: 1100, height: 925 });
+      await page.setViewportSize({ width: 1100, height: 956 });
       return { "docs/images/server-overview.png": overview, "docs/images/server-tasks.png": await screenshot(page) };
     });
   } finally {

@@ -91,7 +91,7 @@ function getOf(bytes: number): Probe {
 /** The store's probes by name. */
 export const STORE: Readonly<Record<string, Probe>> = {
   put: withStore("put(0), its ref dropped at once, in a store that is full", { capacity: "16MiB" }, store => {
-    while (store.stats().evictedTotal === 0) for (let i = 0; i < 1_000; i++) store.put(0);
+    while (store.stats().evictedTotal === 0) for (let i = 0; i < 1_000; i++) store.put(0, { pin: false });
     return count => {
       for (let i = 0; i < count; i++) store.put(0);
     };

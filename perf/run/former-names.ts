@@ -1,4 +1,4 @@
-/** The codec's data sets once had letters as names. Commands and saved results may still use them. */
+/** Commands and saved results may name the codec's data sets by these letters. */
 const DATA_SETS: readonly (readonly [former: string, current: string])[] = [
   ["a", "small-object"],
   ["b", "records"],

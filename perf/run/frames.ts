@@ -9,7 +9,7 @@ import { latencyOf } from "./call-costs.ts";
 import { Child } from "./child.ts";
 import { GC_LOG_ENV, type GcCounts, withoutGcLines } from "./gc-counts.ts";
 import { nodeChildren } from "./node-child.ts";
-import { against, report, withinTarget } from "./report.ts";
+import { against, report } from "./report.ts";
 
 export type Way =
   | "ring"
@@ -26,7 +26,7 @@ export type Runtime = "Bun" | "Node.js";
 
 export interface Stream {
   frameBytes: number;
-  /** The numbers of untimed and timed frames. */
+  /** The numbers of frames in the warm-up, and after it. */
   warmUps: number;
   frames: number;
   /** The number of live records in the heap of each process. */
@@ -45,7 +45,8 @@ export type Collections = Record<"all" | "forced", GcCounts>;
 type Snapshot = { sender: Collections; reader: Collections | undefined };
 
 export interface Outcome {
-  /** The time of each timed frame. */
+  /** The time of each frame in the warm-up, and after it. */
+  warmUpMs: number[];
   ms: number[];
   /** The most memory that the store's files had, including the warm-up. */
   peakBytes: number;
@@ -64,7 +65,7 @@ export const MIB = 2 ** 20;
 export const RUNTIMES: readonly Runtime[] = quick ? ["Bun"] : ["Bun", "Node.js"];
 const ROUNDS = times(5);
 /** What a steady stream should touch of a default store. */
-const TARGET_MIB = 200;
+const STEADY_MIB = 200;
 
 /** Runs each contestant once per round, in shuffled order. A stream has no breaks, in which a process could collect. */
 export async function measure(stream: Stream, contestants: readonly Omit<Series, "outcomes">[]): Promise<Series[]> {
@@ -84,9 +85,11 @@ export async function measure(stream: Stream, contestants: readonly Omit<Series,
         await using child =
           runtime === "Bun" ? new Child("node-frames", [], options) : startNode!("node-frames", [], options);
         outcomes.push(await child.receive<Outcome>());
-      } finally {
+      } catch (error) {
         for (const log of readdirSync(job.logs))
           process.stderr.write(withoutGcLines(readFileSync(join(job.logs, log), "utf8")));
+        throw error;
+      } finally {
         rmSync(path, { recursive: true });
       }
     }
@@ -95,25 +98,31 @@ export async function measure(stream: Stream, contestants: readonly Omit<Series,
 }
 
 /** Reports the mean rate, which unlike a median includes the pauses. */
-export function reportRate(what: string, own: Series, peer: string, other: Series, goal?: number): void {
-  const rates = ({ outcomes }: Series) => outcomes.map(({ ms }) => (1e3 * ms.length) / ms.reduce((a, b) => a + b));
-  const latency = ({ outcomes }: Series) => latencyOf(outcomes.flatMap(({ ms }) => ms.map(each => each * 1e6)));
+export function reportRate(
+  what: string,
+  own: Series,
+  peer: string,
+  other: Series,
+  select = ({ ms }: Outcome) => ms,
+): void {
+  const timesOf = ({ outcomes }: Series) => outcomes.map(select);
+  const rates = (series: Series) => timesOf(series).map(ms => (1e3 * ms.length) / ms.reduce((a, b) => a + b));
+  const latency = (series: Series) => latencyOf(timesOf(series).flatMap(ms => ms.map(each => each * 1e6)));
   report({
     what,
     ...against(peer, "/s", rates(own), rates(other)),
     calls: { own: latency(own), peer: latency(other) },
-    goal,
   });
 }
 
-export function reportTail(what: string, own: Series, peer: string, other: Series, goal: number): void {
+export function reportTail(what: string, own: Series, peer: string, other: Series): void {
   const tails = ({ outcomes }: Series) => outcomes.map(({ ms }) => quantile(Float64Array.from(ms).sort(), 0.99));
-  report({ what: `${what}: 99th percentile`, ...against(peer, "ms", tails(own), tails(other)), goal });
+  report({ what: `${what}: 99th percentile`, ...against(peer, "ms", tails(own), tails(other)) });
 }
 
 export function reportMemory(what: string, { outcomes }: Series): void {
   const mib = sampleOf(outcomes.map(({ peakBytes }) => peakBytes / MIB));
-  report({ what: `${what}: memory touched`, unit: "MiB", ...withinTarget(TARGET_MIB, mib) });
+  report({ what: `${what}: memory touched`, unit: "MiB", measured: mib, tolerated: STEADY_MIB });
 }
 
 /** Reports the collections of all processes. The note has each one's share, and how many of those Plasmid forced. */

@@ -24,7 +24,10 @@ export function countCollections(log: string): () => GcCounts {
   };
 }
 
-/** Removes the lines of the collector from a log, so that errors remain. */
+/**
+ * Shortens the log of a process that has failed. Pieces of the collector's lines can remain, because its threads write
+ * them in parts, so the log of a process that has succeeded is never shown.
+ */
 export function withoutGcLines(log: string): string {
   return log.replace(/^.*(\bGC\b|\dkb\b|\bp=\d|\bi#\d).*\n?/gm, "");
 }

@@ -22,6 +22,10 @@ export const copies = {
   "non-temporal stores on all cores": 3,
 } as const;
 
+export const PARALLEL_COPIES = ["memcpy on all cores", "non-temporal stores on all cores"] as const;
+/** From this size on, a put may copy with several threads (PM_LARGE_COPY_BYTES). */
+export const MIN_PARALLEL_PUT_BYTES = 2 ** 20;
+
 /** Nanoseconds on a clock shared by all processes; Bun's own clock counts from process start. */
 export const nowNs = symbols.limits_now;
 

@@ -36,7 +36,7 @@ export async function inRounds<Name extends string>(
 
 /**
  * Warms up, and returns the repetitions per batch. The warm-up lasts until batches stop getting faster, because the JIT
- * compiles in tiers: one encoder took 900 µs at first, 270 µs after 0.1 s, and 190 µs after 0.2 s.
+ * compiles in tiers, which can make code several times faster over its first 0.2 s.
  */
 async function calibrate(batch: Batch): Promise<number> {
   let count = 1;

@@ -4,9 +4,8 @@ import type { Sample } from "../stats/sample.ts";
 /** The caption that explains `Row.ratio` in the output. */
 export const RATIO = "times as good as the limit or peer: above 1 is better";
 
-/** The names of fixed limits. Missing a budget fails the run on any machine, and missing a target is a missed goal. */
+/** The name of a fixed limit. Exceeding it fails the run on any machine. */
 export const BUDGET = "the budget";
-export const TARGET = "the target";
 
 /** One result of a benchmark, shown as a row of the results table. */
 export interface Row {
@@ -26,17 +25,21 @@ export interface Row {
    * it is computed round by round, so that noise affecting both cancels.
    */
   ratio?: Sample;
-  /** The goal for `ratio`, as text. It is only shown, and never fails a run. */
-  goal?: string;
-  /** Missing if the result is inconclusive. */
-  reached?: boolean;
-  /** Withholds the verdicts on the goal and the standing, for example because other programs were busy. */
+  /**
+   * For a row without a limit, in which less is better: compares the measurement itself with this machine's baseline.
+   * Up to this value, any difference counts as noise.
+   */
+  tolerated?: number;
+  /**
+   * For a speed that may depend on several cores: the rate of a copy on all cores at that time, in GB/s. A row that has
+   * only fallen along with it has not regressed. `bun perf` measures it around the benchmark, if the row lacks it.
+   */
+  allCores?: number;
+  /** Withholds the standing, for example because other programs were busy. */
   isInconclusive?: boolean;
-  /** The lowest `ratio` to expect on the processors in perf/floors.json. It is only shown, and never fails a run. */
-  floor?: number;
-  /** The median `ratio` in this machine's baseline. `bun perf` adds it, like `floor`, `standing` and `repeats`. */
+  /** The row's score (`scoreOf`) in this machine's baseline. `bun perf` adds it, like `standing` and `repeats`. */
   baseline?: number;
-  /** Missing if the row has no conclusive `ratio`. */
+  /** Missing if the row has no score. */
   standing?: Standing;
   /** Further measurements in new processes, if the row was below. They only affect `standing`. */
   repeats?: Repeat[];
@@ -56,14 +59,13 @@ export interface Row {
 
 /**
  * How a row compares with its budget, or with this machine's baseline, which a "new" row starts. Only "below" fails the
- * run. A row is "unsure" if it is worse although the code is unchanged, or if its repeats were inconclusive.
+ * run. "machine" means worse, but with unchanged code or along with `allCores`. "unsure" means inconclusive repeats.
  */
-export type Standing = "new" | "above" | "unsure" | "below";
+export type Standing = "new" | "above" | "machine" | "unsure" | "below";
 
 /** A row's result in a further run of its benchmark. It is empty if the result was inconclusive. */
 export interface Repeat {
-  /** The median ratio. */
-  ratio?: number;
+  score?: number;
   /** Why the run has no result for the row. */
   failed?: string;
 }

@@ -14,9 +14,16 @@ export function directionOf({ better, unit }: Pick<Row, "better" | "unit">): "mo
   return better ?? (unit.endsWith("/s") ? "more" : "less");
 }
 
-/** A row's median ratio. Undefined if its limit or peer was not measured, or the result was inconclusive. */
-export function conclusiveRatio({ ratio, goal, reached, isInconclusive }: Row): number | undefined {
-  // Runs saved by 0.4 only show it by a goal without a verdict.
-  const isWithheld = isInconclusive || (goal !== undefined && reached === undefined);
-  return Number.isFinite(ratio?.median) && !isWithheld ? ratio!.median : undefined;
+/** Whether a row is a rate or a time, as opposed to a size or a count. */
+export function isSpeed({ unit }: Row): boolean {
+  return /^[nµm]?s$|\/s$/.test(unit);
+}
+
+/**
+ * The number by which a row is judged: its median ratio, or its median if it has a `tolerated` value. Undefined if its
+ * limit or peer was not measured, or the result was inconclusive.
+ */
+export function scoreOf({ measured, ratio, tolerated, isInconclusive }: Row): number | undefined {
+  const score = (tolerated === undefined ? ratio : measured)?.median;
+  return Number.isFinite(score) && !isInconclusive ? score : undefined;
 }

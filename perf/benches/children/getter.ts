@@ -25,7 +25,7 @@ async function get(): Promise<number> {
   const view = await fetch();
   const elapsed = performance.now() - start;
   if (view.length === 0) throw new Error("the array is empty");
-  // Detaches the buffer, so that the next get cannot reuse it.
+  // Detaches the buffer, so that the next get is a first read again.
   view.buffer.transfer();
   return elapsed * 1e3;
 }

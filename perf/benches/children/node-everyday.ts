@@ -34,6 +34,9 @@ const PAGE_SIZE = 50;
 /** Enough for every round to include merges of layers. */
 const UPDATES_PER_ROUND = 2000;
 
+/** The size of a map of large records. */
+const LARGE_MAP_KB = 40_000;
+
 const REDIS = "Redis, with JSON";
 
 const path = join(directory, `everyday-${process.pid}`);
@@ -78,25 +81,32 @@ async function alternate<Name extends string>(count: number, work: Record<Name, 
   return ms;
 }
 
+/** Changes `count` random entries. Returns the mean in microseconds. */
+async function timeUpdates(
+  entries: readonly [string, User][],
+  count: number,
+  write: (key: string, user: User) => unknown,
+  isAsync = false,
+): Promise<number> {
+  const start = performance.now();
+  for (let i = 1; i <= count; i++) {
+    const [key, user] = entries[Math.floor(random() * entries.length)]!;
+    const written = write(key, { ...user, score: random() * 1000 });
+    if (isAsync) await written;
+    // As in a server, finalizers get to run.
+    if (i % 100 === 0) await setImmediate();
+  }
+  return ((performance.now() - start) * 1000) / count;
+}
+
 async function update(): Promise<Timing[]> {
   const entries = users(MAP_SIZE);
   const store = newStore({ capacity: "512MiB" });
   store.put(SharedMap.from(entries), { name: "users", pin: "name" })[Symbol.dispose]();
   await using lmdb = await lmdbOf(entries);
   using redis = await redisOf(entries);
-  const writing =
-    (write: (key: string, user: User) => unknown, isAsync = false) =>
-    async () => {
-      const start = performance.now();
-      for (let i = 1; i <= UPDATES_PER_ROUND; i++) {
-        const [key, user] = entries[Math.floor(random() * MAP_SIZE)]!;
-        const written = write(key, { ...user, score: random() * 1000 });
-        if (isAsync) await written;
-        // As in a server, finalizers get to run.
-        if (i % 100 === 0) await setImmediate();
-      }
-      return ((performance.now() - start) * 1000) / UPDATES_PER_ROUND;
-    };
+  const writing = (write: (key: string, user: User) => unknown, isAsync?: boolean) => () =>
+    timeUpdates(entries, UPDATES_PER_ROUND, write, isAsync);
   const { own, ...peers } = await alternate<string>(times(30), {
     own: writing((key, user) => store.update<SharedMap<string, User>>("users", old => old!.with([[key, user]]))),
     lmdb: writing((key, user) => lmdb.db.putSync(key, user)),
@@ -106,6 +116,31 @@ async function update(): Promise<Timing[]> {
   destroyStore(store);
   const what = "update one of 500,000 records";
   return Object.entries(peers).map(([peer, other]) => ({ what, unit: "µs", peer, own: own!, other }));
+}
+
+async function large(): Promise<Timing[]> {
+  const timings: Timing[] = [];
+  for (const kilobytes of [2, 20, 200]) {
+    const count = LARGE_MAP_KB / kilobytes;
+    const entries = users(count).map(([key, user]): [string, User & { text: string }] => [
+      key,
+      { ...user, text: Buffer.alloc(kilobytes * 1000, `${key} `).toString() },
+    ]);
+    const store = newStore({ capacity: "512MiB" });
+    store.put(SharedMap.from(entries), { name: "users", pin: "name" })[Symbol.dispose]();
+    await using lmdb = await lmdbOf(entries);
+    // Enough for every round to include merges of the base.
+    const updates = Math.max(count / 2, 500);
+    const writing = (write: (key: string, user: User) => unknown) => () => timeUpdates(entries, updates, write);
+    const { own, other } = await alternate(times(7), {
+      own: writing((key, user) => store.update<SharedMap<string, User>>("users", old => old!.with([[key, user]]))),
+      other: writing((key, user) => lmdb.db.putSync(key, user)),
+    });
+    deepStrictEqual(store.getSync<SharedMap>("users").size, count);
+    destroyStore(store);
+    timings.push({ what: `update a record of ${kilobytes} KB`, unit: "µs", peer: "lmdb", own, other });
+  }
+  return timings;
 }
 
 async function read(): Promise<Timing[]> {
@@ -195,4 +230,4 @@ async function build(): Promise<Timing[]> {
   });
 }
 
-respond(await { update, read, build }[process.argv[2] as "update"]());
+respond(await { update, large, read, build }[process.argv[2] as "update"]());

@@ -3,7 +3,7 @@
  * its `Outcome`. The reader's process and the pool's worker run this file too.
  */
 import { fork } from "node:child_process";
-import { readdirSync, statSync, writeFileSync } from "node:fs";
+import { readdirSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { Channel } from "../../../src/channel/index.ts";
@@ -121,7 +121,9 @@ function alone(put: (store: Store, frame: Uint8Array) => void): Sender {
 const SENDERS: Record<Way, () => Sender | Promise<Sender>> = {
   ring() {
     const slots = Math.floor(RING_BYTES / frameBytes);
-    writeFileSync(ringFile, new Uint8Array(RING_BYTES));
+    // Like a new store, the ring has no pages until frames are written to it.
+    writeFileSync(ringFile, "");
+    truncateSync(ringFile, RING_BYTES);
     const ring = Bun.mmap(ringFile);
     return withReader((answer, notify) => (frame, i) => {
       const at = (i % slots) * frameBytes;
@@ -178,10 +180,10 @@ async function send(): Promise<void> {
     }
     return ms;
   };
-  await passAll(0, warmUps);
+  const warmUpMs = await passAll(0, warmUps);
   const before = await snapshot();
   const ms = await passAll(warmUps, warmUps + frames);
-  respond({ ms, peakBytes, before, after: await snapshot() } satisfies Outcome);
+  respond({ warmUpMs, ms, peakBytes, before, after: await snapshot() } satisfies Outcome);
   await end?.();
 }
 

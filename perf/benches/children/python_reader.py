@@ -1,4 +1,4 @@
-"""Puts and gets 200 MB and a small record: through a store, shared_memory and pickle 5.
+"""Puts and gets 200 MB, a small record and lists: through a store, shared_memory and pickle 5.
 
 Prints one JSON line with the microseconds per round of each workload. Every round runs them all.
 """
@@ -7,6 +7,7 @@ import json
 import pickle
 import sys
 import time
+from functools import partial
 from multiprocessing.shared_memory import SharedMemory
 
 import numpy as np
@@ -50,6 +51,19 @@ WORKLOADS = {
     "small put": lambda: store.put(RECORD),
     "small put beside pickle": lambda: pickle.dumps(RECORD, protocol=5),
 }
+LISTS = {
+    "records": [{"id": i, "name": f"n{i}", "price": i / 4, "sold": i < 9} for i in range(10_000)],
+    "floats": [i / 8 for i in range(10_000)],
+    "strings": [f"user-{i}" for i in range(10_000)],
+}
+for name, values in LISTS.items():
+    store.put(values, name=name)
+    WORKLOADS |= {
+        f"{name} get": partial(store.get, name),
+        f"{name} get beside pickle": partial(pickle.loads, pickle.dumps(values, protocol=5)),
+        f"{name} put": partial(store.put, values),
+        f"{name} put beside pickle": partial(pickle.dumps, values, protocol=5),
+    }
 
 times = {what: [] for what in WORKLOADS}
 for iteration in range(rounds + 3):

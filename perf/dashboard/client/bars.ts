@@ -18,6 +18,8 @@ export interface Bar {
   /** The range around zero in which a change counts as none. */
   margin?: [number, number];
   valueClass?: string;
+  /** Whether the address names this row. */
+  isTarget?: boolean;
 }
 
 /** Renders one row of the chart. */
@@ -37,7 +39,7 @@ export function bar(shown: Bar): HTMLElement {
   if (note !== undefined) label.append(el("small", {}, note));
   const result = el("div", { class: `value ${valueClass}` }, value);
   if (shown.valueNote) result.append(el("small", {}, shown.valueNote));
-  return el("div", { class: "bar" }, label, track, result);
+  return el("div", { class: shown.isTarget ? "bar target" : "bar" }, label, track, result);
 }
 
 function clamp(value: number): number {

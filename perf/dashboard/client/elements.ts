@@ -30,6 +30,11 @@ export function emptyState(title: string, command: string): HTMLElement[] {
   return [el("h2", {}, title), el("p", { class: "empty" }, "Not measured yet: ", el("code", {}, command), ".")];
 }
 
+/** Renders a link in a row of choices. */
+export function chip(href: string, text: string, isCurrent: boolean): HTMLElement {
+  return el("a", { href, "aria-current": String(isCurrent) }, text);
+}
+
 /** Renders a colour legend. */
 export function legend(entries: Record<string, string>): HTMLElement {
   const parts = Object.entries(entries).map(([what, color]) => {

@@ -1,6 +1,7 @@
 /** The dashboard's entry point. The URL fragment selects the view, so that every view can be linked to. */
 import type { DashboardData } from "../data.ts";
 import { el } from "./elements.ts";
+import { findings, verdictLine } from "./verdict.ts";
 import type { View } from "./view.ts";
 import { compare } from "./views/compare.ts";
 import { history } from "./views/history.ts";
@@ -13,6 +14,7 @@ const VIEWS: readonly View[] = [suite, sizes, latency, history, compare, noise];
 
 const data: DashboardData = JSON.parse(document.getElementById("data")!.textContent!);
 const nav = document.getElementById("nav")!;
+const verdict = document.getElementById("verdict")!;
 const container = document.getElementById("view")!;
 
 function show(): void {
@@ -22,8 +24,10 @@ function show(): void {
     if (link.getAttribute("href") === `#${view.id}`) showCurrent(link);
     else link.removeAttribute("aria-current");
   }
+  verdict.replaceChildren(verdictLine(data), ...(view === VIEWS[0] ? findings(data) : []));
   container.replaceChildren();
   view.draw(container, data, parts);
+  container.querySelector(".target")?.scrollIntoView({ block: "center" });
 }
 
 /** Decodes a segment of the URL fragment; an invalid one is returned unchanged. */

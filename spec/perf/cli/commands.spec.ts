@@ -7,6 +7,7 @@ import { resolveRevision } from "../../../perf/compare/revision.ts";
 import { readAnchor } from "../../../perf/history/anchor.ts";
 import { readHistory } from "../../../perf/history/line.ts";
 import { publishedBenches } from "../../../perf/history/showcase.ts";
+import { type RunVerdict, verdictOf } from "../../../perf/history/verdict.ts";
 import { PROBES } from "../../../perf/probes/list.ts";
 import { exactly } from "../../../perf/stats/sample.ts";
 import { root } from "../../../scripts/paths.ts";
@@ -15,13 +16,6 @@ import { temporaryFolder } from "../../support/program.ts";
 
 const saved = temporaryFolder("perf");
 afterAll(() => saved[Symbol.dispose]());
-
-/** Writes floors for `peek-held`, and returns the option for them. */
-function floorsAt(floor: number): string[] {
-  const file = join(saved.path, "floors.json");
-  writeFileSync(file, JSON.stringify([{ bench: "peek-held", what: "peek of a held *", floor, lowest: {} }]));
-  return ["--floors", file];
-}
 
 const TINY = ["--pairs", "2", "--most", "2", "--slices", "2", "--slice-ms", "1", "--warm-up-ms", "1"];
 
@@ -39,6 +33,12 @@ async function perfWith(env: Record<string, string>, ...args: string[]) {
   const child = startWith(env, args);
   const [out, err, code] = await Promise.all([child.stdout.text(), child.stderr.text(), child.exited]);
   return { out, err, code };
+}
+
+/** The verdict on the data in the dashboard that a run has written. */
+function pageVerdict(directory: string): RunVerdict {
+  const [, data] = /id="data">(.*?)<\/script>/.exec(readFileSync(join(directory, "dashboard.html"), "utf8"))!;
+  return verdictOf(JSON.parse(data!).recording);
 }
 
 /** Whether a process has a child whose command line contains a text. */
@@ -140,7 +140,7 @@ describe("bun perf", () => {
   }, 30_000);
 
   test("runs the selected benchmark, and prints a line of JSON for the environment and for each row", async () => {
-    const { out, code } = await perf("peek-held", "--quick", "--json", ...floorsAt(0));
+    const { out, code } = await perf("peek-held", "--quick", "--json");
     expect(code).toBe(0);
     const [environment, ...rows] = out
       .trim()
@@ -154,30 +154,8 @@ describe("bun perf", () => {
     });
     expect(rows).toHaveLength(1);
     expect(rows[0]).toMatchObject({ bench: "peek-held", unit: "/s", measured: { median: expect.any(Number) } });
-    expect(rows[0]).toMatchObject({ floor: 0, standing: "new" });
+    expect(rows[0]).toMatchObject({ standing: "new" });
   }, 30_000);
-
-  test("a row below its floor fails nothing, and `floors` lists it until the floors are updated", async () => {
-    expect(await perf("floors")).toMatchObject({ code: 2, err: expect.stringContaining("nothing was measured yet") });
-    const floors = floorsAt(1e9);
-    const run = await perf("peek-held", "--quick", "--keep", ...floors);
-    expect(run).toMatchObject({ code: 0, out: expect.stringContaining("1000000000") });
-    expect(await perf("floors", ...floors)).toMatchObject({
-      code: 0,
-      out: expect.stringMatching(/peek-held.*0 of 1/s),
-    });
-    const file = join(saved.path, "quick.json");
-    expect(await perf("floors", file, "--update", ...floors)).toMatchObject({
-      code: 0,
-      out: "1 of 1 floors reached\n",
-    });
-    expect(await perf("floors", "--floors", file)).toMatchObject({ code: 2, err: expect.stringContaining("a list") });
-    expect(await perf("floors", floors[1]!)).toMatchObject({
-      code: 2,
-      err: expect.stringContaining("not a saved run"),
-    });
-    rmSync(file);
-  }, 60_000);
 
   test("a first run records the baseline, and a planted slowdown fails the next runs until it is accepted", async () => {
     using own = temporaryFolder("perf");
@@ -201,23 +179,54 @@ describe("bun perf", () => {
     expect(second.code).toBe(1);
     expect(second.err).toContain("regressed: peek-held");
     expect(second.err.match(/^measuring again: peek-held/gm)).toHaveLength(2);
-    expect(second.out).toMatch(/BELOW \(again: [\d.]+, [\d.]+\).*FAILED: 1 of 1 rows/s);
+    expect(second.out).toMatch(/BELOW \(again: [\d.]+, [\d.]+\).*FAILED: 1 row regressed/s);
+    // The dashboard has the verdict of this run, although its rows were not saved with --keep.
+    expect(pageVerdict(own.path)).toMatchObject({ hasFailed: true, text: "FAILED: 1 row regressed" });
 
     // The failed run has not moved the baseline, and --json prints its row once.
     const { out, code } = await run(slowed, "--json");
     const [, ...rows] = out.trim().split("\n");
-    const repeat = { ratio: expect.any(Number) };
+    const repeat = { score: expect.any(Number) };
     expect(rows.map(line => JSON.parse(line))).toMatchObject([{ standing: "below", repeats: [repeat, repeat] }]);
     expect(code).toBe(1);
 
     expect(await run(clean)).toMatchObject({ code: 0 });
+    expect(pageVerdict(own.path).hasFailed).toBe(false);
     expect(await run(slowed, "--accept")).toMatchObject({ code: 0 });
     expect(await run(slowed)).toMatchObject({ code: 0 });
   }, 180_000);
 
-  test("the streams of frames report their rates, memory and collections", async () => {
-    const { out, code } = await perf("hand-off:6MiB", "--quick", "--json");
+  test("the baseline's own code passes from another shell, however much faster the machine was", async () => {
+    using own = temporaryFolder("perf");
+    const run = (env = {}) => perfWith({ PLASMID_PERF_KEPT: own.path, ...env }, "peek-held", "--quick");
+    await run();
+    const file = join(own.path, "baseline.json");
+    const faster = (key: string, value: unknown) =>
+      ["median", "low", "high"].includes(key) ? 1e6 * Number(value) : value;
+    writeFileSync(file, JSON.stringify(JSON.parse(readFileSync(file, "utf8"), faster)));
+    const { code, out } = await run({ BUN_INSTALL: own.path, PLASMID_DIRECTORY: own.path });
     expect(code).toBe(0);
+    const { text } = pageVerdict(own.path);
+    expect(text).toStartWith("no regression, but the machine has changed");
+    expect(out).toContain(text);
+  }, 120_000);
+
+  test("of the sizes, only the puts that may use several cores are judged against a copy on all cores", async () => {
+    const { out, code } = await perf("sizes", "--quick", "--json");
+    expect(code).toBe(0);
+    const rows = out
+      .trim()
+      .split("\n")
+      .map(line => JSON.parse(line));
+    const judged = rows.filter(({ point, allCores }) => point !== undefined && allCores > 0);
+    expect(judged.map(({ point }) => point)).toEqual([2 ** 22, 2 ** 26].map(bytes => ({ line: "put", bytes })));
+  }, 180_000);
+
+  test("the streams of frames report their rates, memory and collections", async () => {
+    const { out, err, code } = await perf("hand-off:6MiB", "--quick", "--json");
+    expect(code).toBe(0);
+    // Nothing of the collector's log is shown.
+    expect(err).not.toMatch(/\dms|\dkb|GC|\]$/m);
     const rows = out
       .trim()
       .split("\n")
@@ -226,8 +235,11 @@ describe("bun perf", () => {
     const resultOf = (what: string) => rows.find(row => row.what === what).measured.median;
     for (const way of ["get", "lease.use", "channel", "pool.run"]) {
       expect(resultOf(`${way}, 6 MiB, Bun`)).toBeGreaterThan(0);
+      expect(resultOf(`${way}, 6 MiB, Bun: start`)).toBeGreaterThan(0);
       expect(resultOf(`${way}, 6 MiB, Bun: memory touched`)).toBeGreaterThanOrEqual(6);
     }
+    // Speeds, unlike sizes, can be judged against a copy on all cores.
+    for (const { unit, allCores } of rows) expect([unit, allCores > 0]).toEqual([unit, unit === "/s" || unit === "ms"]);
     // The views of 360 MiB cannot all be left uncollected.
     const collections = ["young", "full"].map(kind => resultOf(`get, 6 MiB, Bun: ${kind} collections`));
     expect(Math.max(...collections)).toBeGreaterThan(0);
@@ -244,7 +256,7 @@ describe("bun perf", () => {
     }
     const out = await child.stdout.text();
     expect(await child.exited).toBe(130);
-    expect(out).toContain("peek of a held 1 MiB array");
+    expect(out).toContain("peek of a held array of 1 MiB");
     expect(out).not.toContain("seal to get");
     expect(existsSync(join(testRoot(), `plasmid-perf-${child.pid}`))).toBe(false);
   }, 30_000);
@@ -313,7 +325,7 @@ describe("bun perf", () => {
   });
 
   test("--readme with a name refuses to replace published results", async () => {
-    expect(await perf("peek", "--readme")).toMatchObject({
+    expect(await perf("recovery", "--readme")).toMatchObject({
       code: 2,
       err: expect.stringContaining("already published"),
     });

@@ -12,13 +12,13 @@ const row = (work: string, count: number, more: Partial<ScalingResult>, judged: 
   ...judged,
 });
 
-test("the text has a line per task and a column per number of processes, and then the goals", () => {
+test("the text has a line per task and a column per number of processes, and then the standings", () => {
   const text = contentionText([
     { what: "cache line transfer between cores", unit: "ns", measured: exactly(246) },
     row("peek", 1, {}),
-    row("peek", 2, { besideOne: exactly(1.25) }, { goal: "1.8 times one", reached: false, ratio: exactly(1.25) }),
+    row("peek", 2, { besideOne: exactly(1.25) }, { standing: "below", baseline: 1.8, ratio: exactly(1.25) }),
     row("put", 1, {}, { note: "a busy machine" }),
-    row("put", 2, { besideOne: exactly(1.9) }, { goal: "1.6 times one", reached: true, ratio: exactly(1.9) }),
+    row("put", 2, { besideOne: exactly(1.9) }, { standing: "new", ratio: exactly(1.9) }),
   ]);
   const parts = text.split("\n\n").map(part => part.split("\n").map(line => line.split(/ {2,}/)));
   expect(parts[0]).toEqual([["cache line transfer between cores: 246 ns"]]);
@@ -35,7 +35,7 @@ test("the text has a line per task and a column per number of processes, and the
   ]);
   expect(parts[4]!.at(-1)).toEqual(["put", "1.50 µs", "1.50 µs"]);
   expect(parts[5]!.slice(2)).toEqual([
-    ["peek: 2", "1.8 times one", "missed", "1.25"],
-    ["put: 2", "1.6 times one", "reached", "1.90"],
+    ["peek: 2", "1.25", "1.80, BELOW"],
+    ["put: 2", "1.90", "new"],
   ]);
 });

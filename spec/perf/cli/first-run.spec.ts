@@ -11,7 +11,7 @@ test("bun perf measures a benchmark against its limit, and the dashboard has the
 
   expect(await perf("peek-held", "--quick", "--keep")).toMatchObject({
     code: 0,
-    output: expect.stringMatching(/peek of a held 1 MiB array.*a new view on its buffer/s),
+    output: expect.stringMatching(/peek of a held array of 1 MiB.*a copy/s),
   });
   const { at, rows } = JSON.parse(readFileSync(join(saved.path, "quick.json"), "utf8"));
   expect(rows).toMatchObject([{ bench: "peek-held" }]);

@@ -38,13 +38,11 @@ const summary = (rows: RecordedRow[], before?: RecordedRow[], more: Partial<Reco
   });
 
 describe("the summary of a run", () => {
-  test("contains the headline results, the missed goals, the changes and the dashboard", () => {
+  test("contains the headline results, the verdict, the changes and the dashboard", () => {
     const rows = [
-      row("peek", "peek of 10 bytes: an object of 2 fields", 0.1, { goal: "at least 0.2", reached: false }),
-      row("put-warm", "put of 256 MiB, warm pages", 1, { goal: "at least 1.2", reached: false }),
-      row("codec:a", "a: an object, encode", 0.5, { goal: "at least 0.95", reached: false }),
-      row("codec:b", "b: records, encode", 0.5, { goal: "at least 0.95", reached: false }),
-      row("wait", "wait on 1,000 refs", 2, { goal: "at least 1", reached: true }),
+      row("peek", "peek of 10 bytes: an object of 2 fields", 0.1),
+      row("put-warm", "put of 256 MiB, warm pages", 1),
+      row("wait", "wait on 1,000 refs", 2),
       row("ycsb", "YCSB A, 4 clients", 0.1),
       row("ycsb", "YCSB C, 4 clients", 3),
     ];
@@ -63,10 +61,7 @@ describe("the summary of a run", () => {
       ["YCSB C, 4 clients", "2.00 µs", "3.00 times faster than one process", "1.50 times better"],
       ["put of 256 MiB", "2.00 µs", "as fast as one process"],
       [""],
-      ["4 of 5 goals missed, showing the first per benchmark:"],
-      ["peek", "peek of 10 bytes: an object of 2 fields", "0.100", "goal: at least 0.2"],
-      ["put-warm", "put of 256 MiB, warm pages", "1.00", "goal: at least 1.2"],
-      ["codec (2)", "a: an object, encode", "0.500", "goal: at least 0.95"],
+      ["no row has a verdict"],
       [""],
       ["2 rows differ from the run of 2026-11-22 10:30 UTC (fedcba9); to test the code: bun perf compare"],
       ["2.00 times better", "wait: wait on 1,000 refs"],
@@ -78,9 +73,10 @@ describe("the summary of a run", () => {
 
   test("of a first run draws the recorded history", () => {
     const trendOf = (probe: string, ...ratios: number[]) =>
-      ({ probe, lines: ratios.map(ratio => ({ ratio })) }) as Trend;
+      ({ probe, lines: ratios.map(ratio => ({ ratio, at: SETTING.at, revision: "abcdef0123" })) }) as Trend;
     const trends = [trendOf("put", 2, 2, 1), trendOf("once", 1), trendOf("peek", 1, 7), trendOf("seal", 1, 1)];
     const text = summaryOf({ recording: { ...SETTING, rows: [] }, before: undefined, trends, dashboard: "" });
+    expect(text).toContain("history up to abcdef0:");
     expect(text.replace(/ +/g, " ")).toContain("bun perf trend\n put ██▅ 0.500 peek ▂█ 7.00\n seal ██ 1.00\n");
   });
 
@@ -88,12 +84,12 @@ describe("the summary of a run", () => {
     const headlines = HEADLINES.map(({ bench, what }) => row(bench, what, 1));
     const many = Array.from({ length: 30 }, (_, i) =>
       row(`bench-${i}`, `a row whose description is longer than any screen is wide, or nearly so: ${i}`, 1, {
-        goal: "5 times as fast as the fastest of all peers",
-        reached: false,
+        standing: "below",
+        baseline: 3,
       }),
     );
     const before = many.map(old => ({ ...old, ratio: often(3) }));
-    const failed = many.map(({ bench }) => bench);
+    const failed = many.map(({ bench }) => `other-${bench}`);
     const lines = summary([...headlines, ...many], before, { failed, partial: [...failed, "a", "b"] }).split("\n");
     // The blank line before it, the command and the prompt also need space.
     expect(lines.length).toBeLessThanOrEqual(36);
@@ -102,13 +98,21 @@ describe("the summary of a run", () => {
     expect(others).toEqual(["  and 22 more: bench-8", "  and 26 more: bench-4"]);
   });
 
-  test("lists regressions instead of missed goals, which are no failure", () => {
-    const goal = { goal: "at least 3", reached: false, baseline: 1, floor: 2 };
-    const held = row("wait", "a wait", 1.1, { ...goal, standing: "above" });
-    expect(summary([held])).toContain("no regression; rows: 1 held\n1 of 1 goals missed");
-    const text = summary([held, row("peek", "a peek", 0.5, { ...goal, standing: "below" })]);
-    expect(text).toMatch(/FAILED: 1 of 2 rows are below .*\n +peek +a peek +0\.500 +baseline: 1\.00, BELOW\n\n/);
-    expect(text).not.toContain("goal");
+  test("states the verdict, and lists the regressions", () => {
+    const held = row("wait", "a wait", 1.1, { baseline: 1, standing: "above" });
+    expect(summary([held])).toContain("no regression; rows: 1 held\n");
+    const text = summary([held, row("peek", "a peek", 0.5, { baseline: 1, standing: "below" })]);
+    expect(text).toMatch(/FAILED: 1 row regressed.*\n +peek +a peek +0\.500 +baseline: 1\.00, BELOW\n\n/);
+  });
+
+  test("says that the machine has changed if the same code is slower than before", () => {
+    const put = (ratio: number) => row("put-warm", "put of 256 MiB", ratio, { standing: "machine", baseline: 2.5 });
+    const run = (ratio: number) => ({ ...SETTING, code: "a", rows: [put(ratio)] });
+    const text = summaryOf({ recording: run(1.47), before: run(2.5), dashboard: "" });
+    expect(text).toMatch(/^put of 256 MiB .* machine changed$/m);
+    expect(text).toContain("no regression, but the machine has changed; rows: 1 worse for that reason");
+    expect(text).toContain("the machine has changed: 1 row differs from the run of");
+    expect(text).not.toContain("times worse");
   });
 
   test("reports that there is no earlier run", () => {
@@ -118,11 +122,11 @@ describe("the summary of a run", () => {
   test("names the failed benches, and counts the benches that an interrupted run did not complete", () => {
     const lines = summary([], undefined, { failed: ["peek"], partial: ["peek", "wake", "wait"] }).split("\n");
     expect(lines).toContain("failed: peek");
+    expect(lines).toContain("FAILED: 1 benchmark did not complete");
     expect(lines).toContain("interrupted: 2 benchmarks did not complete");
-    expect(lines).toContain("no row with a goal was measured");
   });
 
-  test("shows a missed goal with its ratio, and compares headlines only with measured peers", () => {
+  test("compares headlines only with measured peers", () => {
     const text = summary([
       row("tasks-calls", "null task by pool.run, many", 1, {
         limit: { what: "piscina: not installed", measured: exactly(Number.NaN) },
@@ -130,10 +134,8 @@ describe("the summary of a run", () => {
       row("tasks-calls", "null task by pool.run, many", 3, { limit: { what: "BullMQ", measured: exactly(6) } }),
       // JSON turns NaN into null.
       row("put-warm", "put of 256 MiB", 1, { measured: JSON.parse(JSON.stringify(exactly(Number.NaN))) }),
-      row("preload", "start", 0.5, { goal: "at least 0.77", reached: false }),
     ]);
     expect(text).toContain("3.00 times faster than BullMQ");
     expect(text).toMatch(/put of 256 MiB +not measured$/m);
-    expect(text).toMatch(/start {2}0\.500 {2}goal: at least 0\.77/);
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { type Answer, bisect } from "../../../perf/compare/bisect.ts";
+import { type Answer, bisect, classify } from "../../../perf/compare/bisect.ts";
 import fc from "../../support/fast-check.ts";
 
 const answerOf = (revision: string, first: number): Answer => (Number(revision.slice(1)) >= first ? "bad" : "good");
@@ -67,4 +67,9 @@ describe("bisecting", () => {
     expect(found.among.at(-1)).toBe("r24");
     expect(found.steps.map(({ revision }) => revision)).toEqual(["r49", "r24"]);
   });
+});
+
+test("a revision is bad if it is closer to the bad one, whether that is slower or faster", () => {
+  expect([-0.1, 0.1, 0.3, 0.6].map(change => classify(change, 0.5))).toEqual(["good", "good", "bad", "bad"]);
+  expect([0.1, -0.1, -0.4, -0.6].map(change => classify(change, -0.5))).toEqual(["good", "good", "bad", "bad"]);
 });

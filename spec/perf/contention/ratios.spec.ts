@@ -3,7 +3,7 @@ import type { WindowResult } from "../../../perf/contention/contender.ts";
 import { besideOne, coresUsed, evenness, relativeToMedian, sampleOfKnown } from "../../../perf/contention/ratios.ts";
 import { ContentionRows, EIGHT, ONE, TWO } from "../../../perf/contention/rows.ts";
 import { Windows } from "../../../perf/contention/series.ts";
-import { judge } from "../../../perf/run/report.ts";
+import { withRatio } from "../../../perf/run/report.ts";
 import { Histogram } from "../../../perf/stats/histogram.ts";
 
 const waits = new Histogram();
@@ -53,10 +53,10 @@ describe("the rows of a task on two cores", () => {
     };
     add("arithmetic", { 1: [100], 2: [75, 75], 8: Array(8).fill(18) });
     add("put", { 1: [100], 2: [75, 75], 8: [5, ...Array(7).fill(15)] });
-    return new ContentionRows(windows, [ONE, TWO, EIGHT], 2).of("put").map(judge);
+    return new ContentionRows(windows, [ONE, TWO, EIGHT], 2).of("put").map(withRatio);
   }
 
-  test("say whether each goal is reached", () => {
+  test("have their ratios", () => {
     const rows = rowsOf(100);
     const figures = rows.map(({ what, measured, ratio }) => [what, measured.median, ratio?.median]);
     expect(figures).toEqual([
@@ -65,19 +65,12 @@ describe("the rows of a task on two cores", () => {
       ["put(0), ref dropped: 8 processes", 1_100, 1_100 / 1_500],
       ["put(0), ref dropped: the slowest of 8", 50, 1 / 3],
     ]);
-    expect(rows.map(({ goal, reached }) => [goal, reached])).toEqual([
-      [undefined, undefined],
-      ["at least 1.8", true],
-      ["at least 0.9", false],
-      [undefined, undefined],
-    ]);
   });
 
   test("give no verdict on more processes than cores if other programs are busy", () => {
     const rows = rowsOf(50);
     // The processes had half of their core time, so the row shows twice their calls.
     expect(rows[2]!.measured.median).toBe(2_200);
-    expect(rows.map(({ reached }) => reached)).toEqual([undefined, true, undefined, undefined]);
     expect(rows.map(({ isInconclusive }) => isInconclusive)).toEqual([undefined, undefined, true, true]);
   });
 });

@@ -3,11 +3,13 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Browser, chromium, type Locator, type Page } from "playwright-core";
+import { summaryOf } from "../../../perf/cli/summary.ts";
 import { collect } from "../../../perf/dashboard/collect.ts";
 import { pageOf } from "../../../perf/dashboard/page.ts";
+import type { Recording } from "../../../perf/history/recording.ts";
 import { root } from "../../../scripts/paths.ts";
 import { temporaryFolder } from "../../support/program.ts";
-import { revisionOf, writeFixture } from "./fixture.ts";
+import { regressedRun, revisionOf, writeFixture } from "./fixture.ts";
 
 const EXECUTABLE = ["chromium", "chromium-browser", "google-chrome"]
   .map(name => Bun.which(name))
@@ -97,6 +99,20 @@ async function follow(link: Locator): Promise<void> {
   await page.evaluate("shown");
 }
 
+/** Opens the dashboard of a run. */
+async function openRun(recording: Recording): Promise<Opened> {
+  using saved = temporaryFolder("dashboard");
+  writeFileSync(join(saved.path, "quick.json"), JSON.stringify(recording));
+  const path = join(directory.path, "run.html");
+  await write(saved.path, path);
+  return await open({ path });
+}
+
+async function isOnScreen(element: Locator): Promise<boolean> {
+  const { y, height } = (await element.boundingBox())!;
+  return y >= 0 && y + height <= element.page().viewportSize()!.height;
+}
+
 const schemeOf = (dark: boolean) => (dark ? "dark" : "light");
 
 /** Returns the brightness of `#rrggbb`, from 0 to 765. */
@@ -105,6 +121,7 @@ const brightnessOf = (color: string) =>
 
 /** Points at the last measurement of a history, and waits until the page shows its commit. */
 async function pointAtLast(page: Page): Promise<void> {
+  await page.locator(".u-over").scrollIntoViewIfNeeded();
   const over = (await page.locator(".u-over").boundingBox())!;
   await page.mouse.move(over.x + over.width - 2, over.y + over.height / 2);
   await page.waitForFunction(`document.getElementById("tip").textContent.includes("${revisionOf(23).slice(0, 10)}")`);
@@ -125,7 +142,7 @@ describe.skipIf(EXECUTABLE === undefined)("the dashboard in a browser", () => {
       await using opened = await open({ dark });
       const { page, faults } = opened;
       const expected: Record<string, { better: string; colors: string[] }> = {
-        Suite: { better: "right of the line is better", colors: ["mine", "peer", "limit"] },
+        Suite: { better: "right of the line is better", colors: ["mine", "peer", "fourth"] },
         Sizes: { better: "up is better", colors: ["mine", "third", "limit"] },
         Latency: { better: "down is better", colors: ["faint"] },
         History: { better: "down is better", colors: ["mine"] },
@@ -167,7 +184,79 @@ describe.skipIf(EXECUTABLE === undefined)("the dashboard in a browser", () => {
       expect(better.x).toBeCloseTo(limit.x, 0);
       expect(better.width).toBeGreaterThan(fast.width);
     }
-    expect(await textOf(opened.page)).toContain("Not measured: Redis: not installed.");
+    expect(await textOf(opened.page)).toContain("Not measured in fast: Redis: not installed.");
+  }, 30_000);
+
+  test("a run with regressions opens with the terminal's verdict, and links to each of them, also in Sizes", async () => {
+    const recording = regressedRun();
+    await using opened = await openRun(recording);
+    const { page, faults } = opened;
+    const verdict = "FAILED: 2 rows regressed, 1 row over budget";
+    expect(summaryOf({ recording, before: undefined, dashboard: "" })).toContain(verdict);
+    expect(await page.locator(".verdict.failed > *").allInnerTexts()).toEqual([
+      verdict,
+      "A quick run of 3 benchmarks at 1234567890, 2026-11-22 10:30 UTC",
+    ]);
+    const [red] = await pixels(page, await themeColors(page, ["bad"]), "Suite-regressed");
+    expect(red).toBeGreaterThan(150);
+    for (const [name, view, shown, className] of [
+      ["sizes: put 4096", "Sizes", "regressed: 0.25×, baseline: 0.9×", "regressed"],
+      ["many: call 0", "Suite", "regressed: 0.25×, baseline: 0.9×", "regressed"],
+      ["pauses: forced collections", "Suite", "over budget: 2 of 0 times", "regressed"],
+      ["many: large put", "Suite", "machine changed", "unsure"],
+    ] as const) {
+      const link = page.locator("#verdict").getByRole("link", { name });
+      expect([await isOnScreen(page.locator(".verdict")), await isOnScreen(link)]).toEqual([true, true]);
+      await follow(link);
+      const target = page.locator(".target");
+      expect(await page.locator("nav a[aria-current=page]").textContent()).toBe(view);
+      expect(await target.textContent()).toContain(shown);
+      expect(await isOnScreen(target)).toBe(true);
+      expect(await page.locator(`.target.${className}, .target .${className}`).count()).toBe(1);
+      expect(await page.locator(".verdict").textContent()).toContain(verdict);
+      await pixels(page, [], `regressed-${name.replace(/\W+/g, "-")}`);
+      await follow(page.locator('nav a[href="#suite"]'));
+    }
+    expect(faults).toEqual([]);
+  }, 60_000);
+
+  test("a run that has passed shows nothing in red, also if the machine has changed", async () => {
+    const { rows, ...run } = regressedRun();
+    await using opened = await openRun({ ...run, rows: rows.filter(({ standing }) => standing !== "below") });
+    const { page } = opened;
+    expect(await page.locator(".verdict").textContent()).toStartWith("No regression, but the machine has changed");
+    expect(await page.locator(".failed, .regressed").count()).toBe(0);
+  }, 60_000);
+
+  test("the top links to each unexplained change in the history, and says where the history ends", async () => {
+    await using opened = await open();
+    const { page } = opened;
+    expect(await page.locator("#verdict").textContent()).toContain("The history ends at 1717171717.");
+    // The probe has a newer history against another anchor, which has no change.
+    await follow(page.locator("#verdict li a", { hasText: /^peek: \+[\d.]+% in 0b0b0b0b0b\.\.0c0c0c0c0c$/ }));
+    expect(await textOf(page)).toContain("bun perf bisect peek --good 0b0b0b0b0b");
+  }, 30_000);
+
+  test("only a row that is behind a peer counts as a loss, and limits have their own section", async () => {
+    await using opened = await open();
+    const namesIn = async (id: string) =>
+      (await opened.page.locator(`#${id} .name`).allInnerTexts()).map(name => name.split("\n")[0]);
+    expect(await namesIn("behind")).toEqual(["a loss"]);
+    expect(await namesIn("ahead")).toEqual(["YCSB A, 4 clients"]);
+    expect(await namesIn("limits")).toContain("half the limit's speed");
+    expect(await opened.page.locator(".legend span").allInnerTexts()).toEqual([
+      "Behind a peer: 1",
+      "Ahead of a peer: 1",
+      "Against a limit: 4",
+    ]);
+  }, 30_000);
+
+  test("Sizes shows its numbers without hovering", async () => {
+    await using opened = await open({ hash: "#sizes" });
+    const lines = await opened.page.locator("#speeds tr").allInnerTexts();
+    expect(lines).toHaveLength(6);
+    expect(lines[0]!.split("\t")).toEqual(["GB/s", "put", "get, held", "get, not held", "memcpy"]);
+    expect(lines[2]!.split("\t").slice(1)).toEqual(["60", "600", "360", "120"]);
   }, 30_000);
 
   test("the first view opens with the headlines, and their changes since the previous run", async () => {
@@ -197,20 +286,22 @@ describe.skipIf(EXECUTABLE === undefined)("the dashboard in a browser", () => {
     }
   }, 30_000);
 
-  test("a link to a bench scrolls the suite to it", async () => {
+  test("a link to a bench shows only its rows", async () => {
     await using opened = await open({ hash: "#suite" });
-    await opened.page.setViewportSize({ width: 1000, height: 300 });
     await follow(opened.page.locator(".chips a", { hasText: "slow" }));
     await opened.page.waitForURL("**#suite/slow");
-    const head = (await opened.page.locator("h3", { hasText: "slow" }).boundingBox())!;
-    expect(head.y).toBeLessThan(300);
+    expect(await opened.page.locator("h4").allInnerTexts()).toEqual(["slow", "slow"]);
+    expect(await opened.page.locator(".bar").count()).toBe(4);
   }, 30_000);
 
   test("the history of a probe shows its shift, and the commit under the pointer", async () => {
     const older = `#history/peek/${encodeURIComponent("a machine </script> of nobody's")}/aaaaaaaaaa`;
     await using opened = await open({ hash: older });
     const { page, faults } = opened;
-    expect(await textOf(page)).toContain(`${revisionOf(12).slice(0, 10)}: not explained yet`);
+    const text = await textOf(page);
+    expect(text).toContain("% in 0b0b0b0b0b..0c0c0c0c0c: not explained yet");
+    expect(text).toContain("bun perf bisect peek --good 0b0b0b0b0b --bad 0c0c0c0c0c");
+    expect(text).toContain("This history ends at 1717171717.");
     const [shift] = await pixels(page, await themeColors(page, ["limit"]), "History-shift");
     expect(shift).toBeGreaterThan(150);
     await pointAtLast(page);

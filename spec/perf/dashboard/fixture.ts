@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { machineName } from "../../../perf/compare/machine.ts";
 import type { Judgement, Verdict } from "../../../perf/compare/verdict.ts";
 import type { HistoryLine } from "../../../perf/history/line.ts";
-import type { RecordedRow } from "../../../perf/history/recording.ts";
-import { against } from "../../../perf/run/report.ts";
+import type { RecordedRow, Recording } from "../../../perf/history/recording.ts";
+import { against, withinBudget } from "../../../perf/run/report.ts";
 import { Histogram } from "../../../perf/stats/histogram.ts";
 import { randomFrom } from "../../../perf/stats/random.ts";
 import { exactly } from "../../../perf/stats/sample.ts";
@@ -108,8 +108,46 @@ function rows(): RecordedRow[] {
     { bench: "slow", what: "thrice as full", unit: "", better: "more", measured: exactly(3), limit: limit(1) },
     { bench: "latency", what: "latency: a call", unit: "ns", measured: exactly(100), latencies: latencies.toJSON() },
     ycsb(300),
+    { bench: "slow", what: "a loss", ...against("msgpackr", "µs", [4], [1]) },
     ...sizes,
   ];
+}
+
+/** A long run whose last row has regressed, like one of the sizes. Another row exceeds a budget of 0. */
+export function regressedRun(): Recording {
+  const held = Array.from(
+    { length: 130 },
+    (_, i): RecordedRow => ({
+      bench: "many",
+      what: `call ${i}`,
+      ...against("memcpy", "µs", [2], [1]),
+      standing: "above",
+      baseline: 0.5,
+    }),
+  );
+  const miss = { ...against("memcpy", "GB/s", [3], [12]), standing: "below", baseline: 0.9 } as const;
+  const sizes = rows().flatMap(row =>
+    row.point === undefined ? [] : row.what === "put 4096" ? { ...row, ...miss } : row,
+  );
+  return {
+    ...SETTING,
+    quick: true,
+    failed: [],
+    rows: [
+      ...sizes,
+      ...held,
+      { bench: "many", what: "call 0", ...miss },
+      { bench: "many", what: "large put", ...miss, standing: "machine" },
+      {
+        bench: "pauses",
+        what: "forced collections",
+        unit: "times",
+        ...withinBudget(0, exactly(2)),
+        ratio: exactly(0),
+        standing: "below",
+      },
+    ],
+  };
 }
 
 /** Two later lines of `peek`, against another anchor. */

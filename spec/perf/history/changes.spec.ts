@@ -29,6 +29,20 @@ test("without a ratio, the measured values are compared, and a factor above 1 is
   expect(changes({ measured: often(Number.NaN) }, { measured: often(1) })).toEqual([]);
 });
 
+test("the machine is the cause if the code is the same, or if a copy on all cores has changed as much", () => {
+  const put = (code: string, ratio: number, allCores?: number) => ({
+    ...runOf([{ what: "x", ratio: often(ratio), ...(allCores && { allCores }) }]),
+    code,
+  });
+  const causes = (before: Recording, after: Recording) => changesOf(before, after).map(({ isMachine }) => isMachine);
+  expect(causes(put("a", 2.5), put("a", 1.5))).toEqual([true]);
+  expect(causes(put("a", 2.5), put("b", 1.5))).toEqual([false]);
+  expect(causes(put("a", 2.5, 51), put("b", 1.5, 30))).toEqual([true]);
+  expect(causes(put("a", 1.5, 30), put("b", 2.5, 51))).toEqual([true]);
+  expect(causes(put("a", 2.5, 51), put("b", 0.5, 30))).toEqual([false]);
+  expect(causes(put("a", 1.5, 51), put("b", 2.5, 30))).toEqual([false]);
+});
+
 test("a row with several peers has changed only if its ratio to each peer has changed", () => {
   const rows = (a: number, b: number) =>
     runOf([
@@ -36,6 +50,6 @@ test("a row with several peers has changed only if its ratio to each peer has ch
       { what: "x", limit: { what: "B", measured: often(1) }, ratio: often(b) },
     ]);
   expect(changesOf(rows(1, 1), rows(2, 1))).toEqual([]);
-  expect(changesOf(rows(1, 1), rows(2, 4))).toEqual([{ bench: "a", what: "x", times: 3 }]);
+  expect(changesOf(rows(1, 1), rows(2, 4))).toEqual([{ bench: "a", what: "x", times: 3, isMachine: false }]);
   expect(changesOf(runOf([]), rows(2, 4))).toEqual([]);
 });

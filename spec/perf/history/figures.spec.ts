@@ -27,7 +27,7 @@ const recording: Recording = {
   quick: false,
   failed: [],
   rows: [
-    row("wake", "seal to get", { goal: "under 60 µs", reached: false, limit: { what: "IPC", measured: exactly(1) } }),
+    row("wake", "seal to get", { limit: { what: "IPC", measured: exactly(1) } }),
     row("wake", "nothing to hold it against"),
     row("peers", "64 MiB", { limit: { what: "Redis: not installed", measured: exactly(Number.NaN) } }),
     row("codec:a", "an object, encode", { limit: { what: "JSON", measured: exactly(1) }, ratio: exactly(0.5) }),
@@ -84,8 +84,8 @@ describe("the documented results", () => {
     expect(peers.map(verdictOf)).toEqual(["2.0× faster", "same speed", "same speed"]);
   });
 
-  test("show the costs of a call in tables that have any, but no floors or goals", () => {
-    const more = { floor: 1.5, goal: "at least 3", calls: { own: { medianNs: 100, p99Ns: 900 }, peer: {} } };
+  test("show the costs of a call in tables that have any", () => {
+    const more = { calls: { own: { medianNs: 100, p99Ns: 900 }, peer: {} } };
     const text = figuresOf({ ...recording, rows: [{ ...selected[0]!, ...more }] });
     expect(text).toContain("| Benchmark | Per call |\n");
     expect(text).toContain("| `peers` | median 100 ns, p99 900 ns |\n");
@@ -115,7 +115,7 @@ describe("the documented results", () => {
       at: "2026-11-24T10:30:00.000Z",
       revision: "fedcba9876543210",
       machine: "another machine",
-      rows: [row("wake", "seal to get", { goal: "x" })],
+      rows: [row("wake", "seal to get", { note: "x" })],
     };
     const both = mergeRuns(recording, again);
     expect(both.rows.map(({ bench }) => bench)).toEqual(["peers", "codec:a", "wake"]);
@@ -136,7 +136,7 @@ describe("the documented results", () => {
     const late = { ...recording, revision: "fedcba9876543210" };
     const broken: Recording = {
       ...late,
-      rows: [row("wake", "seal to get", { goal: "later" }), row("peers", "half of it"), row("new", "half of it")],
+      rows: [row("wake", "seal to get", { note: "later" }), row("peers", "half of it"), row("new", "half of it")],
       partial: ["peers", "new", "codec:a"],
     };
     const both = mergeRuns(recording, broken);

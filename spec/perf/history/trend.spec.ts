@@ -28,7 +28,10 @@ describe("trends", () => {
       ReturnType<typeof trendsOf>[0],
       ReturnType<typeof trendsOf>[0],
     ];
-    expect(peek).toMatchObject({ probe: "peek", shifts: [{ at: 12, revision: revisionOf(12) }] });
+    expect(peek).toMatchObject({
+      probe: "peek",
+      shifts: [{ at: 12, since: revisionOf(11), revision: revisionOf(12) }],
+    });
     expect(peek.shifts[0]!.change).toBeWithin(0.17, 0.23);
     expect(peek.shifts[0]!.why).toBeUndefined();
     expect(put.shifts).toEqual([]);
@@ -146,9 +149,12 @@ describe("bun perf record and trend", () => {
 
   test("trend reports shifts, and --mark records their cause", async () => {
     const [file, marks] = [fileOf("fixture.jsonl"), fileOf("trend-marks.json")];
-    const head = Bun.spawnSync(["git", "rev-parse", "HEAD"], { cwd: root }).stdout.toString().trim();
+    const commitOf = (name: string) =>
+      Bun.spawnSync(["git", "rev-parse", name], { cwd: root }).stdout.toString().trim();
+    const [since, head, end] = [commitOf("HEAD~3"), commitOf("HEAD"), commitOf("HEAD~2")];
+    const real = { [revisionOf(11)]: since, [revisionOf(12)]: head, [revisionOf(23)]: end };
     append(
-      fixtureHistory().map(line => ({ ...line, revision: line.revision === revisionOf(12) ? head : line.revision })),
+      fixtureHistory().map(line => ({ ...line, revision: real[line.revision] ?? line.revision })),
       file,
     );
     const where = ["--file", file, "--marks", marks];
@@ -158,9 +164,13 @@ describe("bun perf record and trend", () => {
     const { out } = await perf("trend", ...where);
     expect(out).toContain(fixtureHistory()[0]!.machine);
     expect(out).toContain(fixtureHistory()[0]!.anchor.slice(0, 10));
-    expect(out).toContain(`at ${head.slice(0, 10)} (p 0.001, not marked)`);
+    const [good, bad] = [since.slice(0, 10), head.slice(0, 10)];
+    expect(out).toContain(
+      `in ${good}..${bad} (3 commits): p 0.001, not marked\n  bun perf bisect peek --good ${good} --bad ${bad}\n`,
+    );
+    expect(out).toContain(`ends at ${end.slice(0, 10)}, 2 commits before this checkout`);
     const marked = await perf("trend", "--mark", "peek@HEAD", "--why", "a check was added", ...where);
-    expect(marked.out).toContain(`at ${head.slice(0, 10)} (a check was added)`);
+    expect(marked.out).toContain(`${bad} (3 commits): a check was added`);
     expect(JSON.parse((await perf("trend", "put", "--json", ...where)).out)).toMatchObject([
       { probe: "put", shifts: [] },
     ]);

@@ -1,4 +1,5 @@
 import type { Judgement } from "../../../compare/verdict.ts";
+import { revisionText } from "../../../history/recording.ts";
 import { type Bar, bar } from "../bars.ts";
 import { el, emptyState, heading, legend } from "../elements.ts";
 import { nsText, percentText } from "../units.ts";
@@ -15,9 +16,9 @@ export const compare: View = {
       container.append(...emptyState(TITLE, "bun perf compare"));
       return;
     }
-    const { revision, dirty, base, machine, core, at, judgements, failed } = comparison;
+    const { base, machine, core, at, judgements, failed } = comparison;
     const where = `${machine}, ${core === null ? "not pinned" : `core ${core}`}`;
-    const metric = `Change in time, ${revision.slice(0, 10)}${dirty ? " and changes" : ""} against ${base.slice(0, 10)}, with its 95% interval and the equivalence margin`;
+    const metric = `Change in time, ${revisionText(comparison)} against ${base.slice(0, 10)}, with its 95% interval and the equivalence margin`;
     container.append(...heading(TITLE, metric, "left is faster", where, at));
     container.append(legend({ regressed: "bad", improved: "good", unsure: "unsure", same: "peer" }));
     const range = Math.max(

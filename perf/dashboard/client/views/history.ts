@@ -1,8 +1,11 @@
 import type uPlot from "uplot";
-import { anchorText, MIN_TREND_LINES, type Trend } from "../../../history/trend.ts";
-import { color, el, emptyState, heading } from "../elements.ts";
+import { revisionText } from "../../../history/recording.ts";
+import { anchorText, MIN_TREND_LINES, newestOf, type Trend } from "../../../history/trend.ts";
+import { endText, searchCommand, shiftText } from "../../../history/trend-text.ts";
+import { chip, color, el, emptyState, heading } from "../elements.ts";
+import { hrefOf, trendHref } from "../links.ts";
 import { axis, plot } from "../plot.ts";
-import { nsText, percentText, threeDigits } from "../units.ts";
+import { nsText, threeDigits } from "../units.ts";
 import type { View } from "../view.ts";
 
 const TITLE = "History";
@@ -24,7 +27,14 @@ export const history: View = {
     container.append(probeChips(trends, trend), ...groupChips(trends, trend));
     const chart = el("div");
     const tip = el("p", { class: "tip", id: "tip" }, "Hover over a measurement to see its commit.");
-    container.append(chart, tip, shiftsOf(trend));
+    const end = el(
+      "p",
+      { class: "caption" },
+      `This history ${endText(trend)}. `,
+      el("code", {}, "bun perf record"),
+      " extends it.",
+    );
+    container.append(shiftsOf(trend), chart, tip, end);
     const x = trend.lines.map((_, i) => i);
     plot(chart, optionsOf(trend, tip), [x, trend.lines.map(line => line.ratio)]);
   },
@@ -34,34 +44,30 @@ export const history: View = {
  * Finds the newest trend that matches `probe`, `probe/machine` or `probe/machine/anchor`, or else the newest overall.
  */
 function shownOf(trends: readonly Trend[], [probe, machine = "", anchor = ""]: readonly string[]): Trend | undefined {
-  const newest = trends.toSorted((a, b) => b.lines.at(-1)!.at.localeCompare(a.lines.at(-1)!.at));
-  const mine = newest.filter(trend => trend.probe === probe);
-  const matching = mine.filter(trend => trend.machine === machine || machine === "");
-  return matching.find(trend => trend.anchor.startsWith(anchor)) ?? mine[0] ?? newest[0];
+  const mine = trends.filter(trend => trend.probe === probe);
+  const matching = mine.filter(
+    trend => (trend.machine === machine || machine === "") && trend.anchor.startsWith(anchor),
+  );
+  return newestOf(matching) ?? newestOf(mine) ?? newestOf(trends);
 }
 
 function probeChips(trends: readonly Trend[], shown: Trend): HTMLElement {
   const names = [...new Set(trends.map(({ probe }) => probe))];
-  return el("div", { class: "chips" }, ...names.map(name => chip([name], name, name === shown.probe)));
+  return el("div", { class: "chips" }, ...names.map(name => chip(hrefOf("history", name), name, name === shown.probe)));
 }
 
 /** Renders a link for each combination of machine and reference revision (anchor) that has results for this probe. */
 function groupChips(trends: readonly Trend[], shown: Trend): HTMLElement[] {
   const groups = trends.filter(({ probe }) => probe === shown.probe);
   if (groups.length < 2) return [];
-  const chips = groups.map(group => {
-    const anchor = anchorText(group.anchor);
-    return chip([group.probe, group.machine, anchor], `${group.machine}, against ${anchor}`, group === shown);
-  });
+  const chips = groups.map(group =>
+    chip(trendHref(group), `${group.machine}, against ${anchorText(group.anchor)}`, group === shown),
+  );
   return [el("div", { class: "chips" }, ...chips)];
 }
 
-function chip(parts: readonly string[], text: string, current: boolean): HTMLElement {
-  const href = `#history/${parts.map(encodeURIComponent).join("/")}`;
-  return el("a", { href, "aria-current": String(current) }, text);
-}
-
-function shiftsOf({ shifts, lines }: Trend): HTMLElement {
+function shiftsOf(trend: Trend): HTMLElement {
+  const { shifts, lines } = trend;
   if (lines.length < MIN_TREND_LINES) {
     return el(
       "p",
@@ -70,13 +76,11 @@ function shiftsOf({ shifts, lines }: Trend): HTMLElement {
     );
   }
   if (shifts.length === 0) return el("p", { class: "caption" }, "No change point.");
-  const items = shifts.map(({ revision, change, p, why }) =>
-    el(
-      "li",
-      {},
-      `${percentText(change)} at ${revision.slice(0, 10)}: ${why ?? `not explained yet (p ${threeDigits(p)})`}`,
-    ),
-  );
+  const items = shifts.map(shift => {
+    const command = searchCommand(trend, shift);
+    const text = `${shiftText(shift)}: ${shift.why ?? `not explained yet (p ${threeDigits(shift.p)})`}`;
+    return el("li", {}, text, ...(command === undefined ? [] : [el("code", { class: "command" }, command)]));
+  });
   return el("ul", {}, ...items);
 }
 
@@ -150,8 +154,8 @@ function drawShifts(chart: uPlot, { shifts }: Trend): void {
 function showTooltip(tip: HTMLElement, { lines }: Trend, at: number | null | undefined): void {
   const line = at == null ? undefined : lines[at];
   if (line === undefined) return;
-  const { revision, dirty, ratio, ratioLow, ratioHigh, ns, pairs, compiler, bun, machine } = line;
+  const { ratio, ratioLow, ratioHigh, ns, pairs, compiler, bun, machine } = line;
   tip.textContent =
-    `${revision.slice(0, 10)}${dirty ? " and changes" : ""}, ${line.at.slice(0, 10)}: ${threeDigits(ratio)} ` +
+    `${revisionText(line)}, ${line.at.slice(0, 10)}: ${threeDigits(ratio)} ` +
     `(${threeDigits(ratioLow)} to ${threeDigits(ratioHigh)}) of the anchor's time, ${nsText(ns)}, ${pairs} pairs; ${machine}, Bun ${bun}, ${compiler}`;
 }

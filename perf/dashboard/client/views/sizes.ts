@@ -2,8 +2,10 @@ import type uPlot from "uplot";
 import { formatBytes } from "../../../../src/base/units/size-text.ts";
 import { environmentOf, type RecordedRow } from "../../../history/recording.ts";
 import { color, el, emptyState, heading } from "../elements.ts";
+import { rowAt } from "../links.ts";
 import { axis, logAxis, plot } from "../plot.ts";
 import { earlierRunNotes, whereOf } from "../settings.ts";
+import { standingClass, standingNote } from "../standing.ts";
 import { threeDigits } from "../units.ts";
 import type { View } from "../view.ts";
 
@@ -12,10 +14,12 @@ const LINES = { put: "mine", get: "third", lease: "fourth", memcpy: "limit" } as
 /** Legend labels. */
 const NAMES = { put: "put", get: "get, held", lease: "get, not held", memcpy: "memcpy" } as const;
 
+type Line = keyof typeof LINES;
+
 export const sizes: View = {
   id: "sizes",
   title: "Sizes",
-  draw(container, { recording }) {
+  draw(container, { recording }, parts) {
     const rows = recording?.rows.filter(row => row.point !== undefined) ?? [];
     if (recording === undefined || rows.length === 0) {
       container.append(...emptyState(TITLE, "bun perf"));
@@ -27,21 +31,43 @@ export const sizes: View = {
     container.append(...heading(TITLE, metric, "up is better", whereOf(environment), environment.at));
     const chart = el("div");
     container.append(...earlierRunNotes(recording, benches, environment), chart);
-    const names = Object.keys(LINES) as (keyof typeof LINES)[];
+    const names = Object.keys(LINES) as Line[];
     const bytes = [...new Set(rows.map(row => row.point!.bytes))].sort((a, b) => a - b);
-    const series = names.map(name => bytes.map(at => speedAt(rows, name, at)));
+    const series = names.map(name => bytes.map(at => pointAt(rows, name, at)?.measured.median ?? null));
+    container.append(tableOf(rows, names, bytes, rowAt(recording, parts)));
     plot(chart, optionsOf(names, bytes), [bytes, ...series] as uPlot.AlignedData);
   },
 };
 
-function speedAt(rows: RecordedRow[], line: string, bytes: number): number | null {
-  return rows.find(({ point }) => point!.line === line && point!.bytes === bytes)?.measured.median ?? null;
+function pointAt(rows: readonly RecordedRow[], line: Line, bytes: number): RecordedRow | undefined {
+  return rows.find(({ point }) => point!.line === line && point!.bytes === bytes);
 }
 
-function optionsOf(
-  names: readonly (keyof typeof LINES)[],
-  bytes: readonly number[],
-): Omit<uPlot.Options, "width" | "height"> {
+function tableOf(
+  rows: readonly RecordedRow[],
+  names: readonly Line[],
+  sizes: readonly number[],
+  target: RecordedRow | undefined,
+): HTMLElement {
+  const cell = (row: RecordedRow | undefined) => {
+    if (row === undefined) return el("td");
+    const className = standingClass(row);
+    const note = className === "" ? [] : [el("small", {}, standingNote(row))];
+    return el(
+      "td",
+      { class: `${className} ${row === target ? "target" : ""}` },
+      threeDigits(row.measured.median),
+      ...note,
+    );
+  };
+  const head = el("tr", {}, el("th", {}, "GB/s"), ...names.map(name => el("th", {}, NAMES[name])));
+  const lines = sizes.map(bytes =>
+    el("tr", {}, el("th", {}, formatBytes(bytes, "short")), ...names.map(name => cell(pointAt(rows, name, bytes)))),
+  );
+  return el("div", { class: "scroll" }, el("table", { id: "speeds" }, head, ...lines));
+}
+
+function optionsOf(names: readonly Line[], bytes: readonly number[]): Omit<uPlot.Options, "width" | "height"> {
   return {
     scales: { x: { time: false, distr: 3, log: 2 }, y: { distr: 3, log: 10 } },
     axes: [
