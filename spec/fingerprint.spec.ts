@@ -1,7 +1,9 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import packageJson from "../package.json" with { type: "json" };
 import { root } from "../scripts/paths.ts";
+import { CORE_VERSION } from "../src/native/code.ts";
 import protocol from "../src/tasks/protocol.json" with { type: "json" };
 
 const read = (file: string) => readFileSync(join(root, "csrc", file), "utf8").replace(/\/\*[\s\S]*?\*\//g, "");
@@ -66,6 +68,13 @@ test("every field of every struct in a shared structure has a frozen offset", ()
   expect(read("api/structures/structure.c")).toContain('#include "object/structures/structure_formats.h"');
 });
 
-test("the task protocol declares the layout of this build", () => {
+test("the task protocol declares the layout and the sharing number of this build", () => {
   expect(read("segment/layout/layout.h")).toContain(`#define PM_LAYOUT_VERSION ${protocol.layout}u`);
+  expect(read("segment/layout/layout.h")).toContain(`#define PM_SHARING ${protocol.sharing}u`);
+});
+
+test("the core has the version of the package", () => {
+  const [major, minor, patch] = packageJson.version.split(".").map(part => Number.parseInt(part, 10));
+  expect(CORE_VERSION).toBe(major! * 1e6 + minor! * 1e3 + patch!);
+  expect(read("include/plasmid.h")).toContain(`#define PLASMID_VERSION ${CORE_VERSION}\n`);
 });

@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { processCommand } from "../src/base/system/procfs.ts";
 import { hidePassword } from "../src/base/text/hide-password.ts";
 import { Connector } from "../src/cluster/directory/connector.ts";
 import { collectSettings, printSettings, resolveSettings, shownSettings } from "../src/server/settings/resolve.ts";
@@ -47,4 +48,23 @@ test("an error about the directory URL leaks no part of a password that is parse
   using listener = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data: socket => void socket.end() } });
   const url = `redis://:p@127.0.0.1:${listener.port}#rest@directory:6379`;
   await expect(new Connector({ url }, "").open()).rejects.toThrow("directory at directory:6379 ");
+});
+
+test("the command lines that the server and the CLI show have no passwords of URLs", async () => {
+  const urls = [
+    "redis://user:hunter2@host/0",
+    "--cluster=redis+sentinel://a,b/main?sentinel_password=hunter2",
+    "postgres://u:hunter2@db",
+  ];
+  await using child = Bun.spawn([
+    process.execPath,
+    "-e",
+    "console.log(1); setInterval(() => {}, 1000)",
+    "plain",
+    ...urls,
+  ]);
+  await child.stdout.getReader().read();
+  expect(processCommand({ pid: child.pid })).toEndWith(
+    "plain redis://user:***@host/0 --cluster=redis+sentinel://a,b/main?*** postgres://u:***@db",
+  );
 });

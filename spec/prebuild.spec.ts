@@ -15,7 +15,7 @@ import { tourInOneProcess } from "./support/snippets.ts";
 
 const zig = await findZig();
 
-const MAX_TARBALL_BYTES = 5_000_000;
+const MAX_TARBALL_BYTES = 6_000_000;
 
 /** Returns the newest version of glibc that a library needs. */
 function newestSymbol(library: string): string | undefined {

@@ -66,7 +66,7 @@ test("the command reports what it needs if the PATH has no runtime", async () =>
   for (const { code, output } of [await version(), byYarn])
     expect([code, output]).toEqual([
       0,
-      expect.stringMatching(/^\d+\.\d+\.\d+\nstore layout \d+, message format \d+\n$/),
+      expect.stringMatching(/^\d+\.\d+\.\d+\nstore layout \d+, sharing number \d+, message format \d+\n$/),
     ]);
 }, 120_000);
 

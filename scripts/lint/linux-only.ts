@@ -9,7 +9,7 @@ const LINUX_ONLY = /\/proc\/|\/dev\/shm|\/sys\/fs|\bprocess\.get(?:e?[ug]id|grou
 const ALLOWED = [
   "src/native/{library,memory-file,platform,private-directory,symbols}.ts",
   "src/runtime/{core/addon.node,core/ffi,process/launch}.ts",
-  "src/store/{admin/directory,admin/site-file,wait/overflow-place}.ts", // unused by in-process stores
+  "src/store/{admin/directory,admin/site-file,space/overflow-place}.ts", // unused by in-process stores
   "src/base/{errors,system/procfs}.ts", // error hints for Linux; reading other processes' command lines
   "src/runtime/process/process.node.ts", // error hints for Linux
   "src/runtime/process/thread.ts", // only for the server and the CLI

@@ -14,7 +14,7 @@ const DISK = "in-process stores cannot spill to disk";
 const FILE = "an in-process store has no file that a test could read, damage or move";
 const FAULTS = "a write to a copy causes no page fault";
 const MOVES = "views cannot move to private memory";
-const COPIES = "it compares the addresses of two reads, which are copies";
+const COPIES = "the reads of an in-process store are copies";
 const DRAFT_COPY = "the view is a copy, so an aborted draft's space is free at once";
 const ONLY_FULL = "without the addon, only full collections release refs and views";
 
@@ -45,7 +45,7 @@ const FILES: ExceptedFiles = {
   "spec/store/space/spill-large.spec.ts": DISK,
   "spec/store/admin/sweep.spec.ts": OTHERS,
   "spec/store/termination.spec.ts": OTHERS,
-  "spec/store/refs/unreachable.spec.ts": "an in-process store has no pages to reuse",
+  "spec/store/space/reuse.spec.ts": "an in-process store has no pages to reuse",
   "spec/store/update/update-processes.spec.ts": OTHERS,
   "spec/store/workers.spec.ts": OTHERS,
   "spec/sync/list-locks.spec.ts": OTHERS,
@@ -105,6 +105,7 @@ const TESTS: ExceptedTests = {
   "spec/store/admin/holders.spec.ts": [
     [OTHERS, "in this and in another process", "by process and kind", "a process that was killed"],
   ],
+  "spec/store/refs/lifetimes.spec.ts": [[OTHERS, "returns when their process"]],
   "spec/store/refs/name-pins.spec.ts": [[DISK, "a replaced version on disk"]],
   "spec/store/open/open.spec.ts": [
     [OTHERS, "processes that open the same name concurrently", "maxClients is enforced", "last-close", "exit handlers"],
@@ -138,8 +139,10 @@ const TESTS: ExceptedTests = {
     [OTHERS, "a killed writer", "does not keep a process alive"],
   ],
   "spec/store/write/drafts.spec.ts": [[DRAFT_COPY, "at the end of its `using` block is aborted"]],
-  "spec/store/put-get.spec.ts": [
-    [COPIES, "shares only the bytes of large arrays", "a frozen ref reads a large object"],
+  "spec/store/read/independence.spec.ts": [
+    [COPIES, "further reads of a large array copy nothing"],
+    [DISK, "an object larger than its store"],
+    [MOVES, "moves them to private memory"],
   ],
   "spec/store/read/views.spec.ts": [
     [OTHERS, "a Worker's own views"],
@@ -149,7 +152,6 @@ const TESTS: ExceptedTests = {
       "a buffer that was transferred to a Worker",
     ],
   ],
-  "spec/tensor/tensor.spec.ts": [[COPIES, "is read in place from shared memory"]],
   "spec/store/wait/wait.spec.ts": [
     [OTHERS, "from another process", "until another process", "a Worker blocks", "the creator of an awaited draft"],
     [OTHERS, "the death of a producer", "a pending get keeps a process alive"],
@@ -171,8 +173,11 @@ const TESTS: ExceptedTests = {
   "spec/tasks/client/results.spec.ts": [
     [OTHERS, "the death of a worker", "a trace contains the latest task", "tasks that free space run first"],
   ],
+  "spec/collections/large-records.spec.ts": [
+    [DISK, "goes to disk"],
+    [OTHERS, "an updater that is killed"],
+  ],
   "spec/collections/space.spec.ts": [["an in-process store cannot grow", "is merged whole once there is room"]],
-  "spec/collections/values.spec.ts": [[COPIES, "are views of the collection"]],
   "spec/collections/writes.spec.ts": [
     [DISK, "read from disk"],
     [MOVES, "moved to private memory"],
@@ -193,6 +198,10 @@ const TESTS: ExceptedTests = {
   ],
   "spec/snapshot/channels.spec.ts": [[OTHERS, "a save during traffic", "a series of killed loaders"]],
   "spec/snapshot/space.spec.ts": [[DISK, "reads spilled objects", "found a pinned object lost"]],
+  "spec/channel/deploys.spec.ts": [
+    [DISK, "messages on disk"],
+    [OTHERS, "that 0.8 has skipped", "several consumers", "killed consumers"],
+  ],
   "spec/channel/handover.spec.ts": [[FAULTS, "with a large array are retried"]],
   "spec/channel/channel.spec.ts": [
     [
@@ -212,6 +221,7 @@ const TESTS_ON_NODE: ExceptedTests = {
   "spec/store/read/released-views.spec.ts": [
     [ONLY_FULL, "need no full collection", "gets that had to wait", "garbage views of many objects are collected"],
     [OTHERS, "another process gets the memory"],
+    [COPIES, "reuse a few mappings"],
   ],
   "spec/store/wait/wait.spec.ts": [["its fake core needs the addon to watch a socket", "without a working socket"]],
 };

@@ -25,6 +25,7 @@ const LIMITS = "an emulated process exceeds its time limits";
 const ROWS: readonly Row[] = [
   { test: "spec/csrc/recovery/death_at_every_instruction_is_recovered.c", on: ALL, because: STEPS },
   { test: "spec/csrc/api/a_batch_is_seen_whole_or_not_at_all.c", on: ALL, because: STEPS },
+  { test: "spec/csrc/recovery/a_takeover_admits_one_release.c", on: ALL, because: STEPS },
   { test: "spec/csrc/spill/death_at_every_instruction_of_spilling_is_recovered.c", on: ALL, because: STEPS },
   { test: "spec/csrc/recovery/truncation_under_the_lock_ends_the_call.c", on: ALL, because: STEPS },
   { test: "spec/csrc/segment/lock/lock_free_calls_survive_any_interruption.c", on: ALL, because: STEPS },

@@ -11,6 +11,9 @@ process.dlopen = (module, ...rest) => {
 
 using store = Store.open(`smoke-${process.pid}`, { capacity: "16MiB", lifetime: "last-close" });
 assert.equal(addon.countNames(Object.assign([1, 2], { name: 3 })), 2);
+// `BARE_OBJECT`, plus the number of properties.
+assert.equal(addon.readHiddenClass({ a: 1, b: 2, c: 3 }), 2 + 3);
+assert.equal(typeof addon.summarize({}), "number");
 assert.equal(typeof addon.promptBuffer, "function");
 
 // More than the store holds, without a turn of the event loop.

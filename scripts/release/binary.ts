@@ -2,14 +2,14 @@ import { copyFileSync, mkdirSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { formatBytes } from "../../src/base/units/size-text.ts";
-import { hostTarget, targetName } from "../../src/native/platform.ts";
+import { targetName } from "../../src/native/platform.ts";
 import { setUpOrExit } from "../build/setup.ts";
 import { builtLibrary, root } from "../paths.ts";
 import { findZig } from "../tools/zig.ts";
 import { compileBinary } from "./executable.ts";
 import { coreFor, prebuild, prebuiltLibrary, TARGETS, type TargetName } from "./prebuild.ts";
 
-const host = targetName(hostTarget()) as TargetName;
+const host = targetName() as TargetName;
 
 /** Builds the core for a target. Without zig, only the host's target can be built. */
 async function provideCore(target: TargetName): Promise<void> {

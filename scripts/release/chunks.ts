@@ -1,18 +1,13 @@
 /** Bundles entry points of the package into chunks that they share, so that each class exists once. */
 import { basename, join, resolve } from "node:path";
 import type { BuildConfig } from "bun";
-import { toCommonJs } from "./commonjs.ts";
 import { withMergedChunks } from "./merge-chunks.ts";
-import { compactSourceMap } from "./source-map.ts";
-
-/** Where the chunks belong. At the same depth as `src/native`, so that relative paths to the cores stay valid. */
-export const HOME = "src/prebundled";
 
 /** The names that each entry point exports, by the path of its source file in the package. */
 export type Entries = ReadonlyMap<string, readonly string[]>;
 
 export interface Chunks {
-  /** The contents of the files for `HOME`, by name. */
+  /** The contents of the files, by name. */
   readonly files: ReadonlyMap<string, string>;
   /** The chunk of each entry point, like `./index-1a2b.cjs`. It exports each name with the prefix `$`. */
   readonly chunkOf: ReadonlyMap<string, string>;
@@ -76,12 +71,4 @@ export async function splitChunks(
   for (const output of outputs)
     files.set(basename(output.path), (await output.text()).replaceAll(`\n// ${directory}/`, "\n// "));
   return { files, chunkOf: new Map(entries.keys().map((source, i) => [source, `./${basename(built[i]!.file)}`])) };
-}
-
-/** Builds the chunks for Bun, with source maps for their place `home`. */
-export async function buildChunks(directory: string, entries: Entries, home = HOME): Promise<Chunks> {
-  const { files, chunkOf } = await splitChunks(directory, entries, { sourcemap: "linked" });
-  const convert = (name: string, text: string) =>
-    name.endsWith(".map") ? compactSourceMap(text, join(directory, home)) : toCommonJs(text);
-  return { files: new Map(files.entries().map(([name, text]) => [name, convert(name, text)])), chunkOf };
 }

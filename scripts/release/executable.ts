@@ -9,7 +9,7 @@ import { devDependencies } from "../../package.json" with { type: "json" };
 import { attempt } from "../../src/base/attempt.ts";
 import { PACKAGE_ROOT } from "../../src/base/package-root.ts";
 import { libraryPaths } from "../../src/native/library.ts";
-import { hostTarget, targetName } from "../../src/native/platform.ts";
+import { targetName } from "../../src/native/platform.ts";
 import type { TargetName } from "./prebuild.ts";
 
 /** The `bun build --compile` target for each platform. Bun downloads these runtimes from npm. */
@@ -74,6 +74,6 @@ if (import.meta.main) {
   // In a git install, this compiles the core.
   libraryPaths();
   const file = resolve("plasmid");
-  await compileBinary(targetName(hostTarget()) as TargetName, PACKAGE_ROOT, file);
+  await compileBinary(targetName() as TargetName, PACKAGE_ROOT, file);
   console.log(file);
 }

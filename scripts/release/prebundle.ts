@@ -7,7 +7,8 @@
  */
 import { readFileSync, realpathSync, rmSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { aliasModule, buildChunks, entriesOf, HOME } from "./chunks.ts";
+import { buildChunks, HOME } from "./bun-chunks.ts";
+import { aliasModule, entriesOf } from "./chunks.ts";
 
 /** Workers and the command line load this entry point first, and applications never do. It lets a process fill the cache. */
 const OWN_PROCESS_ENTRY = "src/code-cache/compile-cache.js";
@@ -34,8 +35,8 @@ const INTERNAL_FILES = ["src/tasks/protocol.json", "src/tasks/worker/main.ts"];
 /** The entry points of `plasmid serve` and the other commands, which an application does not need. */
 const isOfProgram = (entry: string) => /^src\/(cli|server)\//.test(entry);
 
-/** Packages that only the server loads on demand. */
-const SERVER_PACKAGES = ["prom-client"];
+/** Packages that only the server and the other commands load on demand. */
+const PROGRAM_PACKAGES = ["prom-client", "@exodus/bytes/encoding.js"];
 
 /** The paths of the tarball's entry points. */
 function entryFiles(directory: string): string[] {
@@ -91,7 +92,7 @@ const traceHint = (path: string) => `() => { new URL("${path}", import.meta.url)
 function tracedModule(chunks: readonly string[], files: readonly string[]): string {
   // Only calls from the sources look like this. Import statements have become plain calls of `require`.
   const calls = chunks.flatMap(code => [...code.matchAll(/(?:\.|__)require\("([^"]+)"\)/g)]);
-  const required = calls.map(([, name]) => name!).filter(name => !SERVER_PACKAGES.includes(name));
+  const required = calls.map(([, name]) => name!).filter(name => !PROGRAM_PACKAGES.includes(name));
   const specifiers = [...required, ...files.map(file => `./${relative(HOME, file)}`)];
   const lineOf = (name: string) => (name.startsWith(".") ? `__dirname + "/${name}";\n` : `require("${name}");\n`);
   return [...new Set(specifiers)].map(lineOf).join("");

@@ -8,7 +8,8 @@ import { join, relative } from "node:path";
 import { compileChunk } from "../../src/code-cache/compiled-chunk.ts";
 import { run, tail } from "../command.ts";
 import { root } from "../paths.ts";
-import { buildChunks, entriesOf } from "../release/chunks.ts";
+import { buildChunks } from "../release/bun-chunks.ts";
+import { entriesOf } from "../release/chunks.ts";
 import { entrySources } from "../release/prebundle.ts";
 import type { Environment } from "./environment.ts";
 

@@ -107,7 +107,11 @@ export const STAGES: readonly Stage[] = [
         report.step("soaks: specs", () => runSpecs(specsOf("soaks"), { slowness: SLOW_FILES })),
       ]),
   },
-  specStage("compat", "the programs, processes and nodes of all releases", MAIN_PROGRAMS),
+  specStage(
+    "compat",
+    "the stored data of all releases, and the names that have left the last one's API",
+    MAIN_PROGRAMS,
+  ),
   specStage("features", "every spec that is neither in verify nor in another stage", [...FEATURE_PROGRAMS, "zig"]),
   specStage(
     "browser",

@@ -5,7 +5,7 @@ import { specsBelow } from "./specs.ts";
 /** The spec patterns of each stage. A spec belongs to the first stage that matches it, or else to `features`. */
 const STAGE_SPECS = {
   browser: [
-    "spec/server/page/page.spec.ts",
+    "spec/server/page/*.spec.ts",
     "spec/deploy/nginx.spec.ts",
     "spec/perf/dashboard/browser.spec.ts",
     "spec/perf/pictures.spec.ts",

@@ -15,9 +15,7 @@ const listOf = (stages: readonly Stage[]): string =>
 const LIST = `${listOf(STAGES)}\n\nThe stages of verify:release run only if they are named:\n${listOf(RELEASE_STAGES)}`;
 
 const allStages = [...STAGES, ...RELEASE_STAGES];
-const words = commandArguments();
-const requested = words.filter(word => !/^--minutes=-?\d+$/.test(word));
-if (requested.length < words.length) console.log("--minutes has no effect: every stage runs whole.");
+const requested = commandArguments();
 if (requested.includes("--help")) {
   console.log(`${USAGE}\n\n${LIST}`);
   process.exit(0);

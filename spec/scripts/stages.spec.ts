@@ -34,12 +34,6 @@ test("CONTRIBUTING lists every stage once", () => {
   expect(listed("a release")).toEqual(RELEASE_STAGES.map(({ name }) => name).sort());
 });
 
-test("--minutes is accepted, with a notice", async () => {
-  const { code, output } = await run([process.execPath, "scripts/test/verify-full.ts", "--minutes=-3", "--help"]);
-  expect(output).toStartWith("--minutes has no effect");
-  expect(code).toBe(0);
-});
-
 test("in CI, a step fails if its tests are all skipped", async () => {
   const report = new Report(true);
   await report.step("a", async () => ({ passed: 0, skipped: 1, failures: [] }));

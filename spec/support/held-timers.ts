@@ -27,3 +27,12 @@ export function holdTimers(minMs: number): Disposable {
     },
   };
 }
+
+/**
+ * Until the end of the block, the package's clock stands still in this thread, so its deadlines and pauses don't depend
+ * on the machine's speed. It first advances by `aheadMs`. Not for concurrent tests.
+ */
+export function holdClock(aheadMs = 0): Disposable {
+  const time = realClock.now() + aheadMs;
+  return useClock({ ...realClock, now: () => time });
+}

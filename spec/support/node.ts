@@ -15,7 +15,7 @@ export class NodeServer implements AsyncDisposable {
     this.#folder = folder;
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     const tokens = join(folder, "tokens");
-    writeFileSync(tokens, "write only-known-in-this-test\n");
+    writeFileSync(tokens, "write only-known-in-this-test\nnode the-secret-of-this-test\n");
     chmodSync(tokens, 0o600);
     const program = [process.execPath, join(root, "src", "cli", "main.ts"), "serve", "features"];
     const options = ["--directory", folder, "--capacity", "64MiB", "--listen", "127.0.0.1:0", "--token-file", tokens];

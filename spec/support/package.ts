@@ -13,7 +13,7 @@ import { run } from "../../scripts/command.ts";
 import { buildNodeBundle, nodeFiles } from "../../scripts/node/bundle.ts";
 import { builtLibrary, root } from "../../scripts/paths.ts";
 import { prebundle, prebundledFiles } from "../../scripts/release/prebundle.ts";
-import { hostTarget, packagedName } from "../../src/native/platform.ts";
+import { packagedName } from "../../src/native/platform.ts";
 
 const { files } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { files: string[] };
 
@@ -31,7 +31,7 @@ export function copySources(folder: string): void {
 /** Copies the package's files to a folder, with the core that was built here as the only one. */
 export function copyPackage(folder: string): void {
   copySources(folder);
-  const library = join(folder, "prebuilds", packagedName(hostTarget()), "libplasmid.so");
+  const library = join(folder, "prebuilds", packagedName(), "libplasmid.so");
   mkdirSync(join(library, ".."), { recursive: true });
   copyFileSync(builtLibrary("release"), library);
 }

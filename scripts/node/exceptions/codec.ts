@@ -14,8 +14,8 @@ export const FILES: ExceptedFiles = {
   "spec/codec/automatic/load-order.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/modules.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/pools.spec.ts": "it starts both runtimes itself",
+  "spec/codec/automatic/refusals.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/stability.spec.ts": "it starts both runtimes itself",
-  "spec/codec/automatic/warnings.spec.ts": "it starts both runtimes itself",
 };
 
 /** Without their prototypes, V8 offers no cheap test for these classes. */

@@ -7,6 +7,7 @@ export const DIRECTORIES: readonly string[] = ["tasks"];
 export const OTHER_SPECS: readonly string[] = [
   "spec/cluster/objects/follow-anywhere.spec.ts",
   "spec/cluster/objects/objects.spec.ts",
+  "spec/options/unknown.spec.ts",
   "spec/options/wrong-arguments.spec.ts",
 ];
 
@@ -22,6 +23,7 @@ export const FILES: ExceptedFiles = {
     "V8 enlarges its young generation under load, by more than what counts as a leak",
   "spec/tasks/link/operators.spec.ts": "it tests the server's routes and the CLI",
   "spec/tasks/scheduler/plan.spec.ts": STATE_MACHINE,
+  "spec/tasks/state-machine/graphs.spec.ts": STATE_MACHINE,
   "spec/tasks/state-machine/sharing.spec.ts": STATE_MACHINE,
   "spec/tasks/state-machine/simulation.spec.ts": STATE_MACHINE,
 };
