@@ -26,7 +26,7 @@ export async function serve(name: string, id: string): Promise<void> {
     if (ok) response.end(await pages.getOrSet(request.url!, loadUsers));
     else response.writeHead(429, { "retry-after": String(Math.ceil(retryAfterMs / 1000)) }).end("Too many requests");
   });
-  store.put(server.url, { name: `server/${id}`, pin: "name" });
+  store.put(server.url, { name: `server/${id}` });
   await store.get("stop");
 }
 
@@ -42,6 +42,6 @@ if (!isPart) {
   console.log(`${count(200)} requests served, ${count(429)} rejected`);
   console.log(`the page was computed ${new Counter(store, "computed").value} time`);
 
-  store.put(true, { name: "stop", pin: "name" });
+  store.put(true, { name: "stop" });
   await Promise.all(servers);
 }

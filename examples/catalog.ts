@@ -25,7 +25,7 @@ export async function serve(name: string, id: string): Promise<void> {
     if (product) response.end(JSON.stringify(product));
     else response.writeHead(404).end("no such product");
   });
-  store.put(server.url, { name: `servers/${id}`, pin: "name" });
+  store.put(server.url, { name: `servers/${id}` });
   await store.get("stop");
 }
 
@@ -43,7 +43,7 @@ if (!isPart) {
   const servers = ids.map(id => startPart(store, import.meta, serve, id));
   const publish = async (version: number) => {
     // Readers see the old version or the new one, never a mix. The old one is freed when they have all moved on.
-    store.put(await SharedMap.fromAsync(loadProducts(version)), { name: "catalog", replace: true, pin: "name" });
+    store.put(await SharedMap.fromAsync(loadProducts(version)), { name: "catalog", replace: true });
   };
   await publish(1);
   const urls = await store.get<string>(ids.map(id => `servers/${id}`));
@@ -58,6 +58,6 @@ if (!isPart) {
     console.log(`version ${version}: ${products[0]!.name} costs ${products.map(({ price }) => price.net).join(", ")}`);
   }
   console.log("every request during the updates was answered");
-  store.put(true, { name: "stop", pin: "name" });
+  store.put(true, { name: "stop" });
   await Promise.all(servers);
 }

@@ -17,13 +17,13 @@ interface Configuration {
 export async function serve(name: string, id: string): Promise<void> {
   using store = Store.open(name);
   for await (const { theme, maxUsers } of store.follow<Configuration>("configuration", { whenUnbound: "end" })) {
-    store.put(`server ${id}: ${theme}, ${maxUsers} users`, { name: `${theme}/${id}`, pin: "name" });
+    store.put(`server ${id}: ${theme}, ${maxUsers} users`, { name: `${theme}/${id}` });
   }
 }
 
 if (!isPart) {
   using store = Store.open("configuration", { capacity: "16MiB", lifetime: "last-close" });
-  const publish = (next: Configuration) => store.put(next, { name: "configuration", replace: true, pin: "name" });
+  const publish = (next: Configuration) => store.put(next, { name: "configuration", replace: true });
   const printReports = async (theme: string) => {
     for (const line of await store.get([`${theme}/1`, `${theme}/2`])) console.log(line);
   };

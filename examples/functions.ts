@@ -7,7 +7,7 @@ import { isPart, startPart } from "./support/start-part.ts";
 export async function work(name: string): Promise<void> {
   using store = Store.open(name, { code: true });
   const { summarise } = await store.get<{ summarise(width: number): unknown }>("job");
-  store.put(summarise(0.5), { name: "answer", pin: true });
+  store.put(summarise(0.5), { name: "answer" });
 }
 
 if (!isPart) {
@@ -31,7 +31,7 @@ if (!isPart) {
     (width: number) => samples.reduce((histogram, value) => histogram.add(value), new Histogram(width)),
     () => ({ samples, Histogram }),
   );
-  store.put({ summarise }, { name: "job", pin: true });
+  store.put({ summarise }, { name: "job" });
   await startPart(store, import.meta, work);
 
   const answer = await store.get<Histogram>("answer", { timeout: 5_000 });

@@ -16,7 +16,7 @@ store.lease(ref).use(({ samples }) => {
 // Node.js, they retain the object until they are garbage collected.
 console.log(`after the callback: ${escaped?.length} samples; active leases: ${store.stats().leases}`);
 
-// To keep data, copy it: slice() allocates private memory.
+// A view retains the whole object. To keep only a little of it, copy that: slice() allocates private memory.
 let kept: Float32Array;
 {
   using lease = store.lease(ref);

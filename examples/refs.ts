@@ -1,4 +1,4 @@
-// Objects that contain refs keep their children alive; unreferenced objects are evicted when space runs low.
+// Objects that contain refs keep their children alive; an unnamed object goes with its last holder.
 // Run: node examples/refs.ts
 import { ObjectRef, Store } from "plasmid-store";
 
@@ -14,11 +14,10 @@ using store = Store.open("refs", { capacity: "32MiB", lifetime: "last-close" });
 
 const pinned = store.parse<Tree>(putTree("pinned"));
 const unpinned = putTree("unpinned");
-store.unpin(ObjectRef.parse(unpinned));
 console.log(`two trees: ${[...store.objects()].length} objects`);
 
-// The second tree is now unreferenced, so filling the store evicts it. The first tree is pinned and stays.
-for (let i = 0; i < 20; i++) store.put(new Uint8Array(4 << 20));
+// Only its pin holds the second tree, so it goes with that. The first tree stays.
+store.unpin(unpinned);
 console.log("the unpinned tree exists:", store.contains(ObjectRef.parse(unpinned)));
 const { leaves } = await store.get(pinned);
 console.log("leaves of the pinned tree:", (await store.get(leaves)).map(leaf => leaf.label).join(", "));
@@ -31,5 +30,6 @@ console.log("a leaf that is still referenced:", (await store.get(leaves[0]!)).la
 /** Puts a root with refs to three leaves. Exporting its ref as a string pins the root, and with it the leaves. */
 function putTree(label: string): string {
   const leaves = [1, 2, 3].map(i => store.put<Leaf>({ label: `${label} ${i}`, data: new Uint8Array(1 << 20) }));
-  return store.put<Tree>({ leaves }).export();
+  using root = store.put<Tree>({ leaves });
+  return root.export();
 }

@@ -14,14 +14,14 @@ function sumPart(name: string, part: number): void {
   let sum = 0;
   for (let i = to - 1; i >= from; i--) sum += terms[i]!; // smallest terms first, for accuracy
   console.log(`thread ${threadId} summed terms ${from + 1} to ${to}`);
-  store.put(sum, { name: `sum/${part}`, pin: true });
+  store.put(sum, { name: `sum/${part}` });
 }
 
 if (isMainThread) {
   using store = Store.open("worker", { capacity: "64MiB", lifetime: "last-close" });
   store.put(
     Float64Array.from({ length: count }, (_, i) => 1 / (i + 1)),
-    { name: "terms", pin: true },
+    { name: "terms" },
   );
   for (let part = 0; part < parts; part++) {
     if (store.shared) new Worker(import.meta.filename, { workerData: [store.name, part] });

@@ -68,7 +68,7 @@ const connectTo = (name: string): Promise<NodeConnection> =>
 
 mkdirSync(baseDirectory, { mode: 0o700 });
 const tokens = `${baseDirectory}/tokens`;
-writeFileSync(tokens, `write ${crypto.randomUUID()}\n`);
+writeFileSync(tokens, `write ${crypto.randomUUID()}\nnode ${crypto.randomUUID()}\n`);
 chmodSync(tokens, 0o600);
 const cluster = await startDirectory();
 for (const name of ["first", "second"]) startNode(name, cluster, tokens);
@@ -80,7 +80,7 @@ await retry(async () => {
 
 const numbers = Float64Array.from({ length: bytes / 8 }, Math.random);
 const began = now();
-const ref = first.store.put(numbers);
+using ref = first.store.put(numbers);
 const put = now();
 // The ref's string form is all that a process on another machine needs.
 const remoteRef = second.store.parse<Float64Array>(ref.toString());

@@ -34,7 +34,7 @@ export async function compareMaps(
   const readers: [string, RecordReader][] = [];
   for (const name of ["Map", "SharedMap"]) {
     const entries = recordsOf(flights);
-    store.put(name === "Map" ? new Map(entries) : SharedMap.from(entries), { name, pin: "name" });
+    store.put(name === "Map" ? new Map(entries) : SharedMap.from(entries), { name });
     const child = new Child(`the reader of the ${name}`, "record-reader.ts", directory, name);
     readers.push([name, await child.next<RecordReader>()]);
     await child.release();

@@ -153,7 +153,7 @@ async function publishFlights(store: Store, waiter: Partner, progress: Progress)
 
   progress.step("putting the flights into the store");
   const putStarted = now();
-  store.put(flights, { name: "flights", pin: true });
+  store.put(flights, { name: "flights" });
   const putEnded = now();
   const woken = await waiter.next<FlightsReport>();
   return {
@@ -188,7 +188,7 @@ async function measureWakeUps(store: Store, waiter: Partner): Promise<number[]> 
 async function buildLarge(store: Store, { delay }: Columns, bytes: number, progress: Progress) {
   progress.step("building a large object in place");
   const started = now();
-  using draft = store.allocateUnsafe(Int16Array, bytes / 2, { name: "draws", pin: true });
+  using draft = store.allocateUnsafe(Int16Array, bytes / 2, { name: "draws" });
   const sum = await draw(draft.view, delay, seed, share => progress.update(share));
   const ended = now();
   draft.seal();

@@ -17,7 +17,7 @@ export const transports = {
     const store = Store.open("transfer", { directory, capacity: "64MiB" });
     return {
       write(columns) {
-        store.put(columns, { name: "columns", pin: true });
+        store.put(columns, { name: "columns" });
         return "written";
       },
       read: () => store.getSync<Columns>("columns"),

@@ -71,7 +71,7 @@ function idOfDirectory(directory) {
 
 /** The record is pinned in a store of its own, because evicting a tag would bring back what it has invalidated. */
 function shareTags(store, prefix, empty) {
-  const update = change => store.update("tags", (old = { byTag: empty }) => change(old), { pin: "name" });
+  const update = change => store.update("tags", (old = { byTag: empty }) => change(old));
   update(old => old);
   const tags = store.current("tags");
   // If the record becomes unusable, everything cached expires, and this server starts its own.
