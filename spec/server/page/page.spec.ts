@@ -600,6 +600,21 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     expect(faults).toEqual([]);
   }, 60_000);
 
+  test("collapses a long message, which the keyboard can open", async () => {
+    await using served = await TestServer.start({ listen: "127.0.0.1:0", "token-file": join(folder.path, "tokens") });
+    using store = Store.open("main", { directory: served.directory });
+    using notes = Channel.open(store, "notes");
+    await notes.send(`${"a long line\n".repeat(100)}the end`);
+    await using opened = await open({}, READ, "#/main/channel?name=notes", served.addresses[1]);
+    const { page, faults } = opened;
+    await page.locator(".messages td").first().waitFor();
+    expect(await seriousFaults(page)).toEqual([]);
+    expect(await page.getByText("the end").isVisible()).toBe(false);
+    await page.locator(".messages summary").press("Enter");
+    await page.getByText("the end").waitFor();
+    expect(faults).toEqual([]);
+  }, 60_000);
+
   test("looks up a key of a collection, on a page of limited height", async () => {
     await using opened = await open({}, READ, "#/main/object?name=catalog");
     const { page, faults } = opened;

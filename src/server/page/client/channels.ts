@@ -3,7 +3,7 @@ import { change, follow, get, showRefusal, storePath } from "./api.ts";
 import type { ChannelDetails, ChannelMessage } from "./data.ts";
 import { button, caption, choice, confirmed, el, failure, fields, labelled, table } from "./elements.ts";
 import { bytesText, countText, plural, spanText } from "./units.ts";
-import { channelFacts, valueElements } from "./value.ts";
+import { channelFacts, MAX_SUMMARY_LENGTH, valueElements } from "./value.ts";
 import { addressOf, type View, type ViewContext } from "./view.ts";
 
 const PAGE = 20;
@@ -41,9 +41,12 @@ export const channels: View = {
 
 function valueCell(store: string, { value }: ChannelMessage): HTMLElement {
   const elements = valueElements(store, value, 0);
-  if (value.kind === "tree") return elements[0]!;
-  const title = value.kind === "array" ? value.type : value.kind === "table" ? "table" : "cannot be shown";
-  return el("details", {}, el("summary", {}, title), ...elements);
+  const collapsed = (title: string) => el("details", {}, el("summary", {}, title), ...elements);
+  if (value.kind !== "tree")
+    return collapsed(value.kind === "array" ? value.type : value.kind === "table" ? "table" : "cannot be shown");
+  const { text = "", parts } = value.root;
+  const isLongText = parts === undefined && text.length > MAX_SUMMARY_LENGTH;
+  return isLongText ? collapsed(`${text.slice(0, MAX_SUMMARY_LENGTH)}…`) : elements[0]!;
 }
 
 function failureCells(store: string, { failure }: ChannelMessage): (Node | string)[] {

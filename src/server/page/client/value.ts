@@ -7,7 +7,7 @@ import { addressOf } from "./view.ts";
 const OPEN_LEVELS = 2;
 /** The children of a value that has more than this many start collapsed. */
 const MAX_OPEN_SIBLINGS = 12;
-const MAX_SUMMARY_LENGTH = 100;
+export const MAX_SUMMARY_LENGTH = 100;
 
 /** Renders a value preview. Its contents are only ever inserted as text. */
 export function valueElements(store: string, value: Preview, openLevels = OPEN_LEVELS): HTMLElement[] {
