@@ -3,6 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { InvalidArgumentError, StoreDestroyedError } from "../../../src/base/errors.ts";
 import { Channel } from "../../../src/channel/index.ts";
+import { pendingOf } from "../../../src/store/access.ts";
 import { Store } from "../../../src/store/store.ts";
 import { Pool, TaskCancelledError, TaskError } from "../../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../../store/fresh.ts";
@@ -28,6 +29,18 @@ describe("map", () => {
     expect(pool.store.stats().spilledTotal).toBe(0);
     writeFileSync(gate, "");
     expect((await mapped).map(bytes => bytes[0])).toEqual(items.map(({ index }) => index));
+  });
+
+  test("runs ready items while earlier ones are pending", async () => {
+    using folder = temporaryFolder("map");
+    const log = join(folder.path, "log");
+    await using pool = await open(2);
+    const pending = pendingOf(pool.store).promise();
+    const item = (index: number) => ({ index, log, gate: folder.path });
+    const mapped = pool.map(tasks.gatedBytes, [...Array(8).fill(pending), item(1), item(2)]);
+    await until(() => existsSync(log) && readFileSync(log).length === 2);
+    pendingOf(pool.store).fulfil(pending, item(7), true);
+    expect((await mapped).map(bytes => bytes[0])).toEqual([...Array(8).fill(7), 1, 2]);
   });
 
   test("captures large waiting items in the store and beyond its share, and frees them after a failure", async () => {

@@ -153,7 +153,7 @@ export class ChunkSink {
     readonly pool: MapPool,
     readonly stopped: AbortSignal,
     freeBytes: number,
-    readonly onSubmit: (result: ObjectRef) => Promise<void> | undefined,
+    readonly onSubmit: (result: ObjectRef, chunk: readonly unknown[]) => Promise<void> | undefined,
   ) {
     // The chunks that are sent need the other half.
     this.#bytesLeft = (STORE_SHARE * freeBytes) / 2;
@@ -166,7 +166,7 @@ export class ChunkSink {
     const add = (ref: ObjectRef) => {
       // From now on, the chunk's job frees its arguments.
       if (copy !== undefined) this.#unsent.delete(copy.list);
-      return this.onSubmit(ref);
+      return this.onSubmit(ref, chunk);
     };
     return result instanceof Promise ? result.then(add) : add(result);
   }

@@ -4,10 +4,11 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import type { Duration } from "../../base/units/duration.ts";
 import { BUFFER_THRESHOLD } from "../../object/object-encoder.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { coalesced, now, startUserTimeout } from "../../runtime/time/clock.ts";
 import { inspectorOf, valuesOf } from "../../store/access.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
+import { isPending } from "../protocol/arguments.ts";
 import { TaskCancelledError } from "../protocol/errors.ts";
 import { requestedErrors } from "../protocol/failure.ts";
 import { STORE_SHARE } from "../protocol/store-share.ts";
@@ -55,7 +56,7 @@ export async function runMap(pool: MapPool, task: string, items: Items, settings
   const stopped = new AbortController();
   const { capacity, used } = pool.store.stats();
   const chunks = new RunningChunks(pool, stopped, capacity - used);
-  const sink = new ChunkSink(pool, stopped.signal, capacity - used, result => chunks.add(result));
+  const sink = new ChunkSink(pool, stopped.signal, capacity - used, (result, chunk) => chunks.add(result, chunk));
   const cancel = (why: string) => {
     chunks.isAborted = true;
     stopped.abort(new TaskCancelledError(`map of task "${task}" was cancelled: ${why}`, { task, pid: 0 }));
@@ -106,6 +107,8 @@ class RunningChunks {
   readonly #stopped: AbortController;
   /** The unread results, with the index of each chunk. */
   readonly #running = new Map<ObjectRef, number>();
+  /** Those among them that had pending items at the last check, with these items. They occupy no worker. */
+  readonly #blocked = new Map<ObjectRef, readonly unknown[]>();
   readonly #results: unknown[][] = [];
   readonly #aheadMs: number;
   #viewBytesLeft: number;
@@ -127,8 +130,9 @@ class RunningChunks {
   }
 
   /** Adds a submitted chunk. Returns a promise if the next one must wait. */
-  add(result: ObjectRef): Promise<void> | undefined {
+  add(result: ObjectRef, chunk: readonly unknown[]): Promise<void> | undefined {
     this.#running.set(result, this.#results.push([]) - 1);
+    if (chunk.some(this.#isPending)) this.#blocked.set(result, chunk.filter(this.#isPending));
     // The submission may have been waiting for space when the `map` stopped.
     if (this.#isClosed) return void this.close();
     this.#pollLater();
@@ -147,6 +151,7 @@ class RunningChunks {
     // Cancel the newest task first. Cancelling the oldest would free a worker to start the next one.
     const results = [...this.#running.keys()].reverse();
     this.#running.clear();
+    this.#blocked.clear();
     if (this.#pool.store.closed) return;
     if (this.isAborted) this.#pool.abort(results);
     else for (const result of results) this.#pool.cancel(result);
@@ -158,9 +163,12 @@ class RunningChunks {
 
   #isBusy(): boolean {
     const workers = this.#workers;
-    const limit = Math.min(workers * MAX_AHEAD, Math.max(workers * MIN_AHEAD, this.#aheadMs / this.#meanMs));
-    return this.#running.size >= limit;
+    if (this.#running.size >= workers * MAX_AHEAD) return true;
+    for (const [result, items] of this.#blocked) if (!items.some(this.#isPending)) this.#blocked.delete(result);
+    return this.#running.size - this.#blocked.size >= Math.max(workers * MIN_AHEAD, this.#aheadMs / this.#meanMs);
   }
+
+  readonly #isPending = (item: unknown): boolean => isRef(item) && isPending(this.#pool.store, item);
 
   async #readWhile(isNeeded: () => boolean): Promise<void> {
     this.#isReading = true;
@@ -168,9 +176,9 @@ class RunningChunks {
     const { signal } = this.#stopped;
     while (isNeeded()) {
       // If chunks are short, sleep until about half are done. A wake-up for each would take CPU time from the workers.
-      if (this.#running.size > this.#workers * MIN_AHEAD) {
-        const middle = [...this.#running.keys()][this.#running.size >> 1]!;
-        await this.#pool.store.wait([middle], { signal, timeout: AHEAD_MS });
+      if (this.#running.size - this.#blocked.size > this.#workers * MIN_AHEAD) {
+        const ready = [...this.#running.keys()].filter(result => !this.#blocked.has(result));
+        await this.#pool.store.wait([ready[ready.length >> 1]!], { signal, timeout: AHEAD_MS });
       }
       await this.#readReady({ signal });
     }
@@ -194,6 +202,7 @@ class RunningChunks {
       const index = this.#running.get(result);
       if (index === undefined) return;
       this.#running.delete(result);
+      this.#blocked.delete(result);
       this.#results[index] = (await this.#read(result)) as unknown[];
       const time = now();
       this.#meanMs += (time - this.#lastReadAt - this.#meanMs) * SMOOTHING;
