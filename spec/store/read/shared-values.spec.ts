@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { setImmediate } from "node:timers/promises";
 import { SharedList, SharedMap } from "../../../src/collections/index.ts";
-import { deregisterSerializer, register, registerSerializer, unregister } from "../../../src/index.ts";
+import { deregisterSerializer, type ObjectRef, register, registerSerializer, unregister } from "../../../src/index.ts";
 import { Tensor } from "../../../src/tensor/index.ts";
 import { cleanUpAfterEach as cleanUpCaches, freshCache } from "../../cache/caches.ts";
 import { cleanUpAfterEach, freshStore } from "../fresh.ts";
@@ -146,4 +146,39 @@ describe("the callers that one computation serves", () => {
     first.hosts.shift();
     expect(second).toEqual({ ref, hosts: ["a"] });
   });
+});
+
+test("a caller that disposes of a ref of a current value releases nothing for the others", () => {
+  const store = freshStore();
+  const publish = (n: number) => {
+    using part = store.put(n);
+    store.put({ part }, { name: "v", replace: true })[Symbol.dispose]();
+  };
+  publish(1);
+  const current = store.current<{ part: ObjectRef<number> }>("v");
+  const [{ part }, version] = [current.value!, current.ref!];
+  current.value!.part[Symbol.dispose]();
+  current.ref![Symbol.dispose]();
+  publish(2);
+  expect(store.peek(current.value!.part)).toBe(2);
+  store.trim();
+  expect(store.contains(version)).toBe(true);
+  version[Symbol.dispose]();
+  store.trim();
+  expect([store.contains(version), store.peek(part)]).toEqual([false, 1]);
+  expect(store.peek(store.peek(store.put({ part }))!.part)).toBe(1);
+});
+
+test("the stack of an error that is a constant cannot be changed", () => {
+  class Refusal extends Error {
+    static readonly FULL = new Refusal("full");
+    static readonly LATE = new Refusal("late");
+  }
+  register("Refusal", Refusal);
+  using _ = { [Symbol.dispose]: () => unregister("Refusal") };
+  const store = freshStore();
+  const read = store.peek(store.put(Refusal.FULL))!;
+  expect(read).toBe(Refusal.FULL);
+  expect(() => (read.stack += "Ada")).toThrow(TypeError);
+  expect(read.stack).toContain("full");
 });

@@ -36,6 +36,9 @@ function mutatorsOf(object: object): readonly string[] {
 
 /** Shadows the mutating methods and setters of an extensible object with ones that throw. */
 export function forbidChanges(object: object): void {
+  // In V8, `stack` is an accessor, whose setter still works on a frozen error.
+  if (object instanceof Error && Object.getOwnPropertyDescriptor(object, "stack")?.set)
+    Reflect.defineProperty(object, "stack", { value: object.stack, writable: false });
   for (const name of mutatorsOf(object)) {
     const get = object instanceof URL ? Object.getOwnPropertyDescriptor(URL.prototype, name)!.get : undefined;
     Reflect.defineProperty(object, name, get === undefined ? { value: throwReadOnly } : { get, set: throwReadOnly });
@@ -49,6 +52,7 @@ function staysWritable(object: object): boolean {
 }
 
 const isRef = (object: object): boolean => REFERENCE_MARK in object;
+const IGNORED: PropertyDescriptor = { value: (): void => {} };
 
 /** Calls `enter` for `root`, and for the members of each object for which it returns true. Functions are skipped. */
 function walk(root: unknown, enter: (object: object) => boolean): void {
@@ -77,6 +81,8 @@ export function deepFreeze<T>(value: T, isSpared?: (object: object) => boolean):
   /** Objects that were already non-extensible when reached. Their members may not be frozen. */
   let seen: Set<object> | undefined;
   walk(value, object => {
+    // A reader that disposed of a ref would release its object for all others.
+    if (isRef(object)) Reflect.defineProperty(object, Symbol.dispose, IGNORED);
     if (isForeign(object) || isSpared?.(object) || staysWritable(object) || isRef(object)) return false;
     if (Object.isExtensible(object)) forbidChanges(object);
     else if (seen?.has(object)) return false;

@@ -88,7 +88,7 @@ export class Current<T = unknown> implements Listener {
   #error: unknown;
   readonly #forget: () => void;
   /** The ref handed to the application. It is separate from `#kept`, so disposing it doesn't release the value. */
-  #publicRef: ObjectRef<T> | undefined;
+  #publicRef: CountedRef<T> | undefined;
 
   /** @internal `onDropped` is called after this object is collected. */
   constructor(components: Components, versions: Versions, reader: VersionReader, onDropped: () => void) {
@@ -124,9 +124,10 @@ export class Current<T = unknown> implements Listener {
   /** A ref that retains the version which `value` last returned. After an `await`, it may retain a newer one. */
   get ref(): ObjectRef<T> | undefined {
     if (this.#kept.slot === 0) return undefined;
-    if (!this.#publicRef?.handle)
-      this.#publicRef = this.#components.refs.tryBind(weakCopyOf(this.#kept)) as ObjectRef<T>;
-    return this.#publicRef;
+    if (!this.#publicRef?.ref.handle)
+      this.#publicRef = countUsers(this.#components.refs.tryBind(weakCopyOf(this.#kept)) as ObjectRef<T>);
+    this.#publicRef.users++;
+    return this.#publicRef.ref;
   }
 
   /**
@@ -219,6 +220,19 @@ export class Current<T = unknown> implements Listener {
     this.#publicRef = undefined;
     last[Symbol.dispose]();
   }
+}
+
+interface CountedRef<T> {
+  readonly ref: ObjectRef<T>;
+  users: number;
+}
+
+/** Callers compare `current.ref`, so they all get one object. It is released only when each has disposed of it. */
+function countUsers<T>(ref: ObjectRef<T>): CountedRef<T> {
+  const counted = { ref, users: 0 };
+  const release = ref[Symbol.dispose].bind(ref);
+  Object.defineProperty(ref, Symbol.dispose, { value: () => void (--counted.users === 0 && release()) });
+  return counted;
 }
 
 /** A `Current` that has a value. */
