@@ -123,6 +123,16 @@ test("a copy has the bytes of a view's elements, for each element type and layou
   );
 });
 
+test("a sparse view of shared memory is shared or refused, like its Tensor", () => {
+  const tensor = new Tensor(new Float64Array(new SharedArrayBuffer(128)), [4, 4]);
+  const column = tensor.slice(null, 0);
+  expect(() => encode(column)).toThrow("it is shared memory");
+  const shared: SharedArrayBuffer[] = [];
+  const copy = decode(encode(column, { shared }), { shared }) as typeof column;
+  tensor.data[4] = 7;
+  expect(copy.toArray()).toEqual([0, 7, 0, 0]);
+});
+
 test("the copy of a Tensor over a Buffer has its own elements", () => {
   const pixels = Buffer.from([1, 2, 3, 4]);
   const copy = new Tensor(pixels, [2, 2]).copy();

@@ -209,9 +209,10 @@ export class Tensor<A extends TensorData = TensorData> {
 
   /** @internal Serializes the Tensor. A view that skips most of its data is copied first. */
   [Symbol.for("plasmid.reduce")](): unknown {
-    dataOf(this);
+    // A copy would hide shared memory from the encoder, which shares or refuses it.
+    const isShared = dataOf(this).buffer instanceof SharedArrayBuffer;
     const span = spanOf(this.shape, this.strides);
-    const { data, shape, strides, dtype } = span > 2 * this.size ? this.copy() : this;
+    const { data, shape, strides, dtype } = span > 2 * this.size && !isShared ? this.copy() : this;
     const used = data.length === span || data.length === this.size ? data : data.subarray(0, span);
     return [Tensor, [used, [...shape], [...strides], dtype]];
   }
