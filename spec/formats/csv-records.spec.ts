@@ -348,9 +348,17 @@ test.each<[string, Request]>([
   ["k,name,price\n,,EUR\na,Nut,2\n", {}],
   ["k,name,count\n,,-\na,Nut,2\n", {}],
   ["k,name,price\n-,-,[EUR]\na,Nut,2\n", KEYED],
+  ["k,name\n---,----\na,Nut\n", KEYED],
   ["k,name,price\nKey,Name,Price\ntext,text,EUR\na,Nut,2\n", KEYED],
 ])("a row of units is not stored: %j", async (input, request) => {
   await expect(read(input, request)).rejects.toThrow(/line 2\b.* units/);
+});
+
+test("a first record whose number is unknown is no row of units", async () => {
+  expect(await read("name,age\nAda,unknown\nBob,3\n", {})).toEqual([
+    { name: "Ada", age: "unknown" },
+    { name: "Bob", age: "3" },
+  ]);
 });
 
 test("a plain title is skipped, and so is a record that repeats another", async () => {

@@ -13,7 +13,7 @@ const MAX_CAPTION_ROWS = 3;
 /** Matches a number, date or amount, a boolean, an email address or a URL. */
 const VALUE = /^(?=.*\d)\P{L}+$|^(?:true|false)$|\S@\S|:\/\//iu;
 /** Matches the usual placeholders, which occur in columns of any type. */
-const PLACEHOLDER = /^(?:#?n\/?a|nan|null|none|-?inf|\\n|[-?.]*)$/i;
+const PLACEHOLDER = /^(?:#?n\/?a|nan|null|none|unknown|-?inf|\\n|[-?.]*)$/i;
 
 /** Matches the label that a spreadsheet gives a row of sums. */
 export const TOTAL = /^\s*(?:(?:grand |sub)?totals?|sum|summe|gesamt)[\s:]*$/i;
@@ -43,6 +43,9 @@ export function unitIn(
   isOpen: (column: number) => boolean,
   options: Options,
 ): { at: number; unit: string } | undefined {
+  // Database clients underline the header.
+  if (rows[0]?.every(cell => /^-{2,}$/.test(cell)) && rows[0].some((_, i) => isOpen(i)))
+    return { at: 0, unit: rows[0][0]! };
   const count = rows.findIndex(cells => cells.some(cell => VALUE.test(cell)));
   if (count < 1 || count > MAX_CAPTION_ROWS) return undefined;
   const below = (index: number) => presentCells(rows.slice(count), index, options);

@@ -202,7 +202,7 @@ export class CsvReader {
     if (at !== undefined)
       fail(
         sample[at]!,
-        `the row has ${showValue(unit)} above a column of values, like a row of units: remove it, or add ${option("header")} if it is a record`,
+        `the row has ${showValue(unit)} above the records, like a row of units: remove it, or add ${option("header")} if it is a record`,
       );
   }
 
