@@ -17,10 +17,10 @@ import {
   inspectSerializability,
 } from "../../src/codec/index.ts";
 import { SharedMap, SharedSet } from "../../src/collections/index.ts";
-import { InvalidArgumentError, NodeUnavailableError, Store } from "../../src/index.ts";
+import { InvalidArgumentError, NodeUnavailableError, NotPinnedError, Store } from "../../src/index.ts";
 import { KeyvPlasmid } from "../../src/keyv/index.ts";
 import { load, save } from "../../src/snapshot/index.ts";
-import { Lock, RateLimiter, Semaphore } from "../../src/sync/index.ts";
+import { Lock, RateLimiter, Semaphore, Counter as SharedCounter } from "../../src/sync/index.ts";
 import { Actor, Pool, task } from "../../src/tasks/index.ts";
 import { plasmidDriver } from "../../src/unstorage/index.ts";
 import { TestFolder } from "../server/serve.ts";
@@ -250,6 +250,36 @@ test("an AbortController serves as { signal } wherever a call waits", async () =
   ].map(wait => errorOf(() => wait));
   controller.abort();
   expect((await Promise.all(waits)).map(error => error?.code)).toEqual(waits.map(() => "ERR_PLASMID_ABORTED"));
+});
+
+test("a call without options refuses an extra argument, and changes nothing", async () => {
+  const store = freshStore();
+  using cache = openCache();
+  using channel = Channel.open(store, "channel");
+  const ref = store.put(1);
+  cache.set("key", 1, { tags: ["a"] });
+  await channel.sendMany([1, 2]);
+  const call = (target: object, method: string, ...args: unknown[]) =>
+    expect(() => Reflect.get(target, method).apply(target, args), method).toThrow(InvalidArgumentError);
+  call(cache, "clear", "other/");
+  call(cache, "expire", "key", 5000);
+  call(cache, "deleteByTag", "a", "b");
+  call(cache, "expireByTag", "a", "b", "c");
+  call(cache, "namespace", "tokens", { ttl: 20 });
+  call(cache, "set", "key", 2, new Date());
+  call(channel, "purge", { state: "delayed" });
+  call(store, "pin", ref, { ttl: 20 });
+  expect(() => Reflect.construct(SharedCounter, [store, "counter", { initial: 5 }])).toThrow(InvalidArgumentError);
+  expect([cache.get("key"), channel.length]).toEqual([1, 2]);
+  expect(() => store.unpin(ref)).toThrow(NotPinnedError);
+  channel.end();
+  const errors: unknown[] = [];
+  await channel.each((_, job) =>
+    errorOf(() => Reflect.apply(job.extend, job, ["1h"])).then(error => errors.push(error)),
+  );
+  expect(errors).toEqual([expect.any(InvalidArgumentError), expect.any(InvalidArgumentError)]);
+  for (const tags of [["a"], new Set(["a"])]) tags.forEach(cache.deleteByTag, cache);
+  expect(cache.has("key")).toBe(false);
 });
 
 test("the adapters pass on none of the options of their hosts", async () => {

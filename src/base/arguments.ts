@@ -86,9 +86,20 @@ export function checkOptions(
   isCallback = false,
 ): void {
   if (options === undefined || options === null) return;
-  if (typeof options === "object" && !(Symbol.iterator in options)) names.check(options);
+  if (typeof options === "object" && !(Symbol.iterator in options || options instanceof Date)) names.check(options);
   else if (!(isCallback && isCount(options)))
     throw new InvalidArgumentError(`the options are ${showValue(options)}`, {}, `pass an object such as ${example}`);
+}
+
+/**
+ * Refuses arguments after the last parameter of a call without options, where a limit or filter would be ignored.
+ * The key and the collection that `forEach` passes are allowed.
+ *
+ * @throws InvalidArgumentError
+ */
+export function checkNoExtra(call: string, extra: readonly unknown[], advice: string): void {
+  if (extra[0] !== undefined && typeof extra[1] !== "object")
+    throw new InvalidArgumentError(`${call} has no parameter for ${showValue(extra[0])}`, {}, advice);
 }
 
 export function isPlainObject(value: unknown): value is Record<string, unknown> {

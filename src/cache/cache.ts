@@ -1,4 +1,11 @@
-import { checkChoice, checkOptions, checkString, showValue, throwPrivateConstructor } from "../base/arguments.ts";
+import {
+  checkChoice,
+  checkNoExtra,
+  checkOptions,
+  checkString,
+  showValue,
+  throwPrivateConstructor,
+} from "../base/arguments.ts";
 import { isThenable, race } from "../base/async/race.ts";
 import { attempt } from "../base/attempt.ts";
 import { InvalidArgumentError, LockTimeoutError } from "../base/errors.ts";
@@ -285,7 +292,9 @@ export class Cache<T = unknown> implements Disposable {
    * console.log(cache.get("/users"), cache.entry("/users")?.value); // undefined text
    * ```
    */
-  expire(key: string): boolean {
+  expire(key: string): boolean;
+  expire(key: string, ...extra: unknown[]): boolean {
+    checkNoExtra("expire", extra, "to expire it later, set it with a ttl");
     return this.#entries.expire(this.#names.of(key), key, this.#levels);
   }
 
@@ -295,7 +304,9 @@ export class Cache<T = unknown> implements Disposable {
    *
    * @example `cache.deleteByTag("users");`
    */
-  deleteByTag(tag: string): void {
+  deleteByTag(tag: string): void;
+  deleteByTag(tag: string, ...extra: unknown[]): void {
+    checkNoExtra("deleteByTag", extra, "call it once for each tag");
     this.#entries.invalidate(this.#slotOfTag(tag));
     this.#entries.sweeper.request();
   }
@@ -307,7 +318,9 @@ export class Cache<T = unknown> implements Disposable {
    *
    * @example `cache.expireByTag("users");`
    */
-  expireByTag(tag: string): void {
+  expireByTag(tag: string): void;
+  expireByTag(tag: string, ...extra: unknown[]): void {
+    checkNoExtra("expireByTag", extra, "call it once for each tag");
     this.#entries.expireTag(this.#slotOfTag(tag));
     this.#entries.sweeper.request();
   }
@@ -317,7 +330,9 @@ export class Cache<T = unknown> implements Disposable {
    *
    * @example `cache.clear();`
    */
-  clear(): void {
+  clear(): void;
+  clear(...extra: unknown[]): void {
+    checkNoExtra("clear", extra, "to delete only some values, use tags or a namespace");
     this.#entries.invalidate(this.#levels.at(-1)!);
     this.#entries.sweeper.request(true);
     this.#decoded.clear(this.#names.prefix);
@@ -353,7 +368,9 @@ export class Cache<T = unknown> implements Disposable {
    * console.log(cache.get("/users"), next.get("/users")); // text new text
    * ```
    */
-  namespace<U = T>(name: string): Cache<U> {
+  namespace<U = T>(name: string): Cache<U>;
+  namespace<U = T>(name: string, ...extra: unknown[]): Cache<U> {
+    checkNoExtra("namespace", extra, "pass options such as ttl to Cache.open or to set");
     const known = this.#namespaces.get(name);
     if (known !== undefined) return known as Cache<U>;
     const names = this.#names.within(name);

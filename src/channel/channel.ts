@@ -1,4 +1,11 @@
-import { checkFunction, checkInteger, checkOptions, showValue, throwPrivateConstructor } from "../base/arguments.ts";
+import {
+  checkFunction,
+  checkInteger,
+  checkNoExtra,
+  checkOptions,
+  showValue,
+  throwPrivateConstructor,
+} from "../base/arguments.ts";
 import { TimeSlice } from "../base/async/time-slice.ts";
 import { InvalidArgumentError, StoreClosedError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
@@ -316,7 +323,9 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
    * @throws ChannelEndedError if the channel was destroyed.
    * @example `jobs.purge();`
    */
-  purge(): number {
+  purge(): number;
+  purge(...extra: unknown[]): number {
+    checkNoExtra("purge", extra, "it removes all ready and delayed messages, so call it without arguments");
     using _ = new FailureTable(this.#open()).open({ creates: false });
     return this.#calls.purge();
   }

@@ -1,4 +1,4 @@
-import { checkOptions } from "../base/arguments.ts";
+import { checkNoExtra, checkOptions } from "../base/arguments.ts";
 import { type Backoff, backoffDelay } from "../base/async/backoff.ts";
 import { IDENTITY, newIdentity } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
@@ -107,7 +107,9 @@ export class Job<T = unknown> implements Disposable {
    *
    * @example `await jobs.each((value, job) => job.extend() && work(value), { leaseTimeout: "30s" });`
    */
-  extend(): boolean {
+  extend(): boolean;
+  extend(...extra: unknown[]): boolean {
+    checkNoExtra("extend", extra, "set the leaseTimeout of the loop");
     return this.#loop.inbox.extend(this.#message);
   }
 

@@ -1,4 +1,4 @@
-import { checkOptions, showValue, throwPrivateConstructor } from "../base/arguments.ts";
+import { checkNoExtra, checkOptions, showValue, throwPrivateConstructor } from "../base/arguments.ts";
 import { type HolderSummary, InvalidArgumentError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
@@ -595,7 +595,9 @@ export class Store implements Disposable {
    * @throws ObjectNotFoundError, NotSealedError, FreedError, ObjectLostError.
    * @example `store.pin(ref); // the object outlives all processes`
    */
-  pin(target: Target): void {
+  pin(target: Target): void;
+  pin(target: Target, ...extra: unknown[]): void {
+    checkNoExtra("pin", extra, "for a pin that expires, use ref.export({ ttl })");
     this.#internals.pin(target);
   }
 

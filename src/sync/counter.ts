@@ -1,4 +1,4 @@
-import { showValue } from "../base/arguments.ts";
+import { checkNoExtra, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
 import { arrayOver } from "../native/views.ts";
@@ -28,7 +28,9 @@ export class Counter {
   #number!: BigInt64Array;
 
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
-  constructor(store: Store, name: string) {
+  constructor(store: Store, name: string);
+  constructor(store: Store, name: string, ...extra: unknown[]) {
+    checkNoExtra("Counter", extra, "a new counter is 0, so set or add to it afterwards");
     this.#store = checkStore(store);
     this.name = name;
     this[LOCATION] = store[LOCATION];
