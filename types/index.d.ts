@@ -84,7 +84,7 @@ export interface CheckOptions {
   payloads?: boolean;
 }
 
-/** The store has reached its client limit. Close it in another process, or create it anew with a larger `maxClients`. */
+/** The store has reached its client limit. Close it in another process, or recreate it with a larger `maxClients`. */
 export declare class ClientsFullError extends StoreError {
   readonly code: "ERR_PLASMID_CLIENTS_FULL";
   constructor(what: string, context?: FailureContext, advice?: string);

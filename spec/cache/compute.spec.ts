@@ -180,7 +180,7 @@ describe("a missing value", () => {
     const cache = freshCache<number>();
     const later = Promise.withResolvers<number>();
     const compute = () => {
-      // A client that the function opens may do this: it calls back for ever.
+      // A client that the function opens may do this: it calls back forever.
       setTimeout(() => cache.getOrSet("key", () => 2).then(later.resolve, later.reject), 1);
       return 1;
     };

@@ -28,7 +28,7 @@ export const unlucky = task(
   { idempotent: true, retries: 2, retryDelay: 1, retryOn: error => (error as Error).message === "throw" },
 );
 
-/** Yields numbers for ever, or only `count` and then waits for its signal. Its log says when it starts and stops. */
+/** Yields numbers forever, or only `count` and then waits for its signal. Its log says when it starts and stops. */
 export const source = task(import.meta, "source", async function* (log: string, count: number) {
   const { signal } = taskContext()!;
   try {

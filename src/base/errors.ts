@@ -319,7 +319,7 @@ function describeHolders(holders: readonly HolderSummary[]): string {
   return clauses.length === 0 ? "" : `Held objects: ${clauses.join("; ")}. `;
 }
 
-/** The store has reached its client limit. Close it in another process, or create it anew with a larger `maxClients`. */
+/** The store has reached its client limit. Close it in another process, or recreate it with a larger `maxClients`. */
 export class ClientsFullError extends withCode("ERR_PLASMID_CLIENTS_FULL", ADVICE.ERR_PLASMID_CLIENTS_FULL.api) {}
 
 /**

@@ -250,7 +250,7 @@ function warnOfConflicts({ store, names, hasTakenNames }: Conflicts): void {
   if (!hasTakenNames) return;
   const what = names.size > 0 ? listed([...names]) : "names that an interrupted load had reached";
   const text =
-    `The store "${store.name}" already had other values for ${what}, so the saved ones were not loaded. ` +
+    `The store "${store.name}" already had other or evictable values for ${what}, so the saved ones were not loaded. ` +
     "The next save keeps the file under another name. To get them back, load it into another store, " +
     "or with the option replace, which resets all of the file's names.";
   warn("PLASMID_SNAPSHOT_CONFLICT", text);

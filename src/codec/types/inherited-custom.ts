@@ -48,7 +48,7 @@ export function checkInheritedReducer(value: object, build: Callable, args: unkn
   const buildsBase = given === undefined && isClassLike(build) && value instanceof build;
   if (!buildsBase && !losesClass(value, own, base, build, given, encoder)) return;
   throw new UnsupportedValue(
-    `the reducer that it inherits would not restore its class; return [this.constructor, args] there, or give ${own.name || "its class"} its own method Symbol.for("plasmid.reduce")`,
+    `the reducer that it inherits would not restore its class; return [this.constructor, args] there, with args that cover the fields of the subclass, or give ${own.name || "its class"} its own method Symbol.for("plasmid.reduce")`,
   );
 }
 
