@@ -231,10 +231,18 @@ class Encoder:
         self._alive.append(value)
         return False
 
+    def _write_if_shared(self, container: object) -> bool:
+        """Like `_write_if_seen`, but an immutable container is never a back reference.
+
+        CPython shares equal constants, which would become a single mutable container for readers.
+        """
+        if not isinstance(container, (tuple, frozenset)):
+            return self._write_if_seen(container)
+        self._next += 1
+        return False
+
     def _list(self, value: Any) -> None:
-        if len(value) == 0 and isinstance(value, tuple):
-            self._next += 1  # never a back reference: all empty tuples are one object
-        elif self._write_if_seen(value):
+        if self._write_if_shared(value):
             return
         members = tuple(value)
         if len(members) < _packing.MIN_PACKED_LENGTH or not self._packed_container(25, members):
@@ -315,6 +323,8 @@ class Encoder:
             return
         entries = tuple(value.items())
         if isinstance(value, Map) or not all(isinstance(key, str) for key, _ in entries):
+            if sum(isinstance(key, (float, np.floating)) and key != key for key, _ in entries) > 1:
+                raise Fault("a dict has several NaN keys, which are one key in a Map: combine them")
             begin = self._begin(21)
             self._entries(entries)
             self._end(begin)
@@ -335,7 +345,7 @@ class Encoder:
         self._depth -= 1
 
     def _set(self, value: Any) -> None:
-        if self._write_if_seen(value):
+        if self._write_if_shared(value):
             return
         members = tuple(value)
         # Floats are excluded, because a set may have several NaNs, and a packed Set may not.

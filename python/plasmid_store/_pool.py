@@ -11,7 +11,7 @@ from itertools import repeat, starmap
 from typing import Any, TypeVar
 
 from ._finalizer import Finalizer
-from ._library import OPEN_EXISTING, Options
+from ._library import OPEN_EXISTING, OPEN_SEPARATE_READS, Options
 from ._session import Opening, Session, open_into
 from .errors import ForkedError, StoreClosedError, StoreDestroyedError, StoreNotFoundError
 
@@ -94,7 +94,7 @@ class Pool:
         # fires faster than an open completes would livelock: each signal handler that uses the
         # Store would start another open, and be interrupted by the next signal.
         if not self._openings:
-            options = Options(flags=OPEN_EXISTING)
+            options = Options(flags=OPEN_EXISTING | OPEN_SEPARATE_READS)
             in_persistent_thread(
                 lambda: open_into(self._openings, self._directory, self.name, options)
             )

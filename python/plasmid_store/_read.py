@@ -88,13 +88,15 @@ class _Leased:
 
     def contents(self, session: Session, store: RefOwner) -> Contents:
         """Returns the message, arrays and refs. Each array owns its lease, each ref its handle."""
-        inband, inband_at = self._header[5], self._header[10]
+        inband, must_copy, inband_at = self._header[5], self._header[9], self._header[10]
         data = bytes_at(inband_at, inband) if inband_at else session.data(inband)
         holds = iter(session.holds)
         arrays = [
             np.asarray(_Lease(address, size, next(holds))) if size else np.empty(0, np.uint8)
             for address, size, _ in self._buffers
         ]
+        if must_copy:  # another read of this process has these addresses
+            arrays = [np.frombuffer(array.tobytes(), np.uint8) for array in arrays]
         refs: list[ObjectRef] = []
         handles: dict[int, Finalizer] = {}
         for *words, group, context in self._references:
@@ -102,7 +104,7 @@ class _Leased:
                 handles[group] = next(holds)
             refs.append(ObjectRef(tuple(words), store, handles.get(group) if words[0] else None))
             refs[-1].may_be_dead = True
-        if inband_at:
+        if inband_at or must_copy:
             session.settle()
             core.finish_releases(session.at)  # now, in case this process goes idle
         return data, arrays, refs

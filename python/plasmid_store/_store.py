@@ -6,6 +6,7 @@ import math
 import os
 import time
 from collections.abc import Callable, Iterable
+from numbers import Real
 from types import TracebackType
 from typing import Any, Literal, Union
 
@@ -21,6 +22,7 @@ from ._library import (
     OPEN_EXISTING,
     OPEN_EXPLICIT,
     OPEN_LAST_CLOSE,
+    OPEN_SEPARATE_READS,
     OPEN_WARN,
     Options,
     Stats,
@@ -113,6 +115,8 @@ class Store:
         if not full_timeout >= 0:
             raise InvalidArgumentError(f"full_timeout is {full_timeout}: pass seconds", name)
         size = 0 if capacity is None else parse_size(capacity)
+        if size == 0 and capacity is not None:
+            raise InvalidArgumentError("capacity is 0: pass a size, or None for the default", name)
         # Check the ranges here, because ctypes would silently truncate values that are too large.
         limits = (
             ("capacity", size, 64),
@@ -129,6 +133,7 @@ class Store:
             max_objects=max_objects,
             max_clients=max_clients,
             flags=OPEN_WARN
+            | OPEN_SEPARATE_READS  # some functions, such as np.add.at, write to read-only arrays
             | (OPEN_EXISTING if must_exist else 0)
             | (OPEN_LAST_CLOSE if lifetime == "last-close" else 0)
             | (OPEN_EXPLICIT if lifetime == "explicit" and is_stated else 0)
@@ -173,6 +178,8 @@ class Store:
         Raises StoreFullError, NameTakenError, or EncodeError with the path of the unsupported
         value.
         """
+        if replace not in (True, False, None):
+            raise InvalidArgumentError(f"replace is {replace!r:.80}, not True or False", self.name)
         flags = _pin_flag(pin, name, self.name) | (ITEM_REPLACE if replace else 0)
         encoder = self._encoder()
         message = encoder.encode(value)
@@ -241,7 +248,8 @@ class Store:
         """
         target = self._resolve(target)
         begin = time.monotonic()
-        contents = self._read(target) or self._await(target, _deadline(timeout, begin))
+        deadline = _deadline(timeout, begin)
+        contents = self._read(target) or self._await(target, deadline)
         return self._assemble(contents, timeout, begin)
 
     def peek(self, target: Target, default: Any = None) -> Any:
@@ -436,8 +444,8 @@ def _pin_flag(pin: bool | str | None, name: str | None, store: str) -> int:
 def _deadline(timeout: float | None, begin: float) -> float:
     if timeout is None:
         return math.inf
-    if math.isnan(timeout):
-        raise InvalidArgumentError("the timeout is NaN: pass seconds, or None")
+    if not isinstance(timeout, (float, int, Real)) or math.isnan(timeout):
+        raise InvalidArgumentError(f"the timeout is {timeout!r:.80}: pass seconds, or None")
     return begin + timeout
 
 

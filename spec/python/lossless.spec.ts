@@ -172,3 +172,52 @@ for options in [{"max_objects": 2**32 + 100}, {"max_clients": 2**32 + 4}, {"capa
 `;
   expect(await runPython(program, freshStore().name)).toBe(Array(3).fill("ERR_PLASMID_INVALID").join("\n"));
 });
+
+pythonTest("equal tuples and frozensets are read back as separate containers", async () => {
+  const program = `
+store = Store.open(name)
+tags, cycle = frozenset("a"), []
+cycle.append((cycle,))
+rows, loop = store.get(store.put([[{"pos": (0, 0), "tags": tags} for _ in range(3)], cycle[0]]))
+rows[0]["pos"][0] += 5
+rows[0]["tags"].clear()
+say([rows[1], loop[0][0][0] is loop[0]])
+`;
+  expect(await runPython(program, freshStore().name)).toBe("[{'pos': [0, 0], 'tags': {'a'}}, True]");
+});
+
+pythonTest("a dict with several NaN keys is refused", () =>
+  expectRefused("", { '{float("nan"): 1, float("nan"): 2}': "several NaN keys" }),
+);
+
+pythonTest("a write that ignores the read-only flag stays within its read", async () => {
+  const program = `
+store = Store.open(name)
+for length in (1_000, 5_000, 500_000):
+    ref = store.put(np.ones(length))
+    reads = [store.get(ref) for _ in range(3)]
+    addresses = {read.ctypes.data for read in reads}
+    for read in reads[:2]:
+        ctypes.c_double.from_address(read.ctypes.data).value += 5
+    say([len(addresses), *(float(read[0]) for read in (*reads, store.get(ref)))])
+`;
+  const output = await runPython(`import ctypes\n${program}`, freshStore().name);
+  expect(output.split("\n")).toEqual(Array(3).fill("[3, 6.0, 6.0, 1.0, 1.0]"));
+});
+
+pythonTest("invalid options are refused before they have an effect", async () => {
+  const program = `
+store = Store.open(name)
+store.put(1, name="x")
+for call in (
+    lambda: store.put(2, name="x", replace="false"),
+    lambda: store.get("x", timeout="1s"),
+    lambda: Store.open(name, capacity=0),
+):
+    try:
+        call()
+    except InvalidArgumentError:
+        say(store.get("x"))
+`;
+  expect(await runPython(program, freshStore().name)).toBe("1\n1\n1");
+});

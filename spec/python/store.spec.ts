@@ -256,7 +256,7 @@ with multiprocessing.get_context("fork").Pool(1) as pool:
   const store = freshStore({ capacity: "8MiB" });
   expect((await runPython(program, store.name)).split("\n")).toEqual([
     "True",
-    "The timeout is NaN: pass seconds, or None.",
+    "The timeout is nan: pass seconds, or None.",
     "ERR_PLASMID_TIMED_OUT None 0",
     "ERR_PLASMID_ENCODE $.a 0",
     "ERR_PLASMID_NAME_TAKEN None 1",
