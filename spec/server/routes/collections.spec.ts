@@ -324,7 +324,10 @@ describe("a request that changes entries", () => {
       ]),
       ...["key-field=a", "entry=a&keys=b"].map(query => ["DELETE", query]),
       ...["entry=a&mrege", "replace&ass=set", "replace&key_field=a", "replace&pinn"].map(query => ["PUT", query]),
-      ...["no-pin", "nopin=1", "ttl=5s", "ttlMs=20", "expires_in=60"].map(query => ["PUT", `replace&${query}`]),
+      ...["no-pin", "nopin=1", "ttl=5s", "ttlMs=20", "expires_in=60", "expires=60", "ex=1"].map(query => [
+        "PUT",
+        `replace&${query}`,
+      ]),
     ] as [string, string][]) {
       const response = await send(method, query, method === "PUT" ? "{}" : undefined);
       expect([query, response.status, await response.text()]).toEqual([
@@ -351,8 +354,9 @@ describe("a request that changes entries", () => {
       const init = { method, unix: `${server.directory}/serve.sock` };
       return (await fetch(`http://localhost/v1/stores/main/objects/changed?${query}`, init)).status;
     };
-    for (const query of ["sku=a", "_=1&user=ada"]) expect(await statusOf("DELETE", query)).toBe(400);
-    expect(await statusOf("DELETE", harmless.replace(/(0.8234|k3j4h5|k123456)=1/g, "$1"))).toBe(204);
+    for (const query of ["sku=a", "_=1&user=ada", "token=a", "timestamp=5", "sku=", "dry-run"])
+      expect(await statusOf("DELETE", query)).toBe(400);
+    expect(await statusOf("DELETE", "name=changed")).toBe(204);
     start(SharedMap.from({ a: 1 }));
     expect(await statusOf("PUT", `replace&name=changed&${harmless}`)).toBe(200);
     expect(await statusOf("DELETE", `pin=name&${harmless}`)).toBe(204);
@@ -377,6 +381,10 @@ describe("a request that changes entries", () => {
       [map, 400, "line 2", "PUT", "key-field=id&merge", '{"id":1}\n{}', LINES],
       [map, 400, "does not go with ?replace", "PUT", "key-field=id&merge&replace", "[]"],
       [map, 400, "?merge needs ?key-field", "PUT", "merge", "{}"],
+      [map, 400, "?path needs ?key-field", "PUT", "replace&path=data", '{"data":[1]}'],
+      [map, 400, "?sorted needs ?key-field", "PUT", "replace&sorted", "{}"],
+      [map, 400, "?encoding needs a body of type text/csv", "PUT", "replace&encoding=utf-16le", "h", "text/plain"],
+      [map, 400, "?columns needs a body of type text/csv", "PUT", "replace&as=list&columns=a:number", '[{"a":"1"}]'],
       [map, 400, "is not sorted", "PUT", "key-field=id&merge&sorted", "[]"],
       [map, 400, "the input is a set", "PUT", "as=set&merge", "[]"],
       [map, 412, "the object exists", "PUT", "entry=a", "2", undefined, { "if-none-match": "*" }],

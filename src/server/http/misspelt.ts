@@ -7,19 +7,10 @@ const SELECTOR =
   /^(key.*|entr.*|(k|id|name|field|member|item|element|record|row|path|prefix|filter|where|only|state|offset|limit|count)s?|index|property)$/;
 
 /** Common names of an expiry time. Objects have none, so ignoring one would keep a value forever. */
-const EXPIRY = /^(ttl(ms|secs?|seconds)?|expire|expiry|expiresin|maxage)$/;
+const EXPIRY = /^(ttl.*|expir.*|maxage|lifetime|[ep]x)$/;
 
 /** Misspellings of these names are rejected on every route, because the client may expect them to select one entry. */
 const ENTRY_NAMES = ["key", "keys", "entry", "entries", "field"];
-
-/** Cache busters, trace IDs, credentials, and what a client may add to all of its requests. */
-const HARMLESS =
-  /^(_.*|x-.*|utm_.*|[rtvz]|ts|cb|rnd|rand(om)?|time(stamp|out)?|api.?(key|version)|name|wait|pin|force|reason)$|cache|bust|nonce|trace|span.?id|req(uest)?.?id|correlation|idempotency|token|retry|attempt/i;
-
-/** Whether a parameter of a DELETE could be a field of a collection's records, as in `?sku=a`. */
-export function mayNameEntry([name, value]: [string, string]): boolean {
-  return value !== "" && !HARMLESS.test(name);
-}
 
 /**
  * Refuses a query parameter that the route would ignore, although the client seems to rely on it. Others, such as cache

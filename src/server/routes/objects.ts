@@ -6,7 +6,6 @@ import { parseTarget } from "../../store/target.ts";
 import type { ServerCall, ServerContext, ServerRoute } from "../context.ts";
 import { badRequest, HttpError } from "../http/http-error.ts";
 import { checkContent } from "../http/message.ts";
-import { mayNameEntry } from "../http/misspelt.ts";
 import { evaluatePreconditions, isConditional, isCreateOnly } from "../http/preconditions.ts";
 import { seconds } from "../http/query.ts";
 import { BODY_TYPES, CSV, FORM_TYPES, OFFERS, TSV, typeOf } from "../http/response-formats.ts";
@@ -116,7 +115,8 @@ async function removeSome(call: ServerCall, store: Store): Promise<void> {
 function remove(call: ServerCall): Promise<void> | undefined {
   const store = storeOf(call);
   if (call.query.has("entry")) return removeSome(call, store);
-  const [field] = [...call.query].find(mayNameEntry) ?? [];
+  // Any other parameter could be a field of a collection's records, as in `?token=a`.
+  const field = [...call.query.keys()].find(name => name !== "name" && name !== "pin");
   if (field !== undefined && storedValueOf(jobCallOf(call, store, targetOf(call))).isCollection)
     throw badRequest(
       `this request has no parameter ${JSON.stringify(field)}, so nothing was changed: to remove one entry, use ?entry=KEY; to free the whole collection, remove the parameter`,

@@ -22,7 +22,15 @@ import { BODY_MEMORY_TIMEOUT_MS } from "../timeouts.ts";
 import { disconnectSignal, requestSignal } from "./call.ts";
 import { SMALL_COLLECTION_BYTES } from "./change-entries.ts";
 import { convert, type JobCall, orConvert, storedValueOf } from "./jobs.ts";
-import { bindName, checkRecordsQuery, hasRecords, openTable, putWhole, type Stored } from "./put-records.ts";
+import {
+  bindName,
+  checkNoStrayParameter,
+  checkRecordsQuery,
+  hasRecords,
+  openTable,
+  putWhole,
+  type Stored,
+} from "./put-records.ts";
 
 /** The server decodes a body up to this size itself. Whatever its shape, that takes at most some tens of milliseconds. */
 const SMALL_BYTES = 65_536;
@@ -34,6 +42,7 @@ export async function putBody(call: ServerCall, job: JobCall, options: PutOption
   const { query } = job;
   const type = typeOf(call.request);
   const length = lengthOf(call.request) ?? 0;
+  checkNoStrayParameter(job);
   if (hasRecords(job)) {
     const readsOld = query.has("entry") || query.has("merge");
     const old = readsOld ? storedValueOf(job) : { bytes: 0, isLong: false };

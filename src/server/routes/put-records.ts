@@ -116,6 +116,18 @@ function released({ store }: JobCall, ref: ObjectRef, isNew: boolean): Stored {
   return { ref: localText(ref), isNew };
 }
 
+const CSV_PARAMETERS = "columns header no-header delimiter encoding quotes no-quotes null ragged".split(" ");
+
+/** Refuses a parameter of records that this PUT would ignore. @throws HttpError */
+export function checkNoStrayParameter(call: JobCall): void {
+  const { request, query } = call;
+  if (query.size === 0) return;
+  if (!hasRecords(call)) collectionRequestOf(call);
+  if ((query.has("key-field") || query.has("as")) && formatOfType(typeOf(request)) === "csv") return;
+  const stray = CSV_PARAMETERS.find(name => query.has(name));
+  if (stray !== undefined) throw badRequest(`?${stray} needs a body of type ${CSV}, and ?key-field=FIELD or ?as=KIND`);
+}
+
 /** Checks the query of a request that `hasRecords`, before the client uploads the body. @throws HttpError */
 export function checkRecordsQuery(call: JobCall): void {
   if (setsEntry(call)) return;
