@@ -226,3 +226,13 @@ test.each(["update", "updateAsync"] as const)(
     expect([tableCount(rest), warn.mock.calls.length]).toEqual([1, 1]);
   },
 );
+
+test("a synchronous loop of updates releases the objects that a small map no longer refers to", () => {
+  const store = freshStore({ capacity: "16MiB" });
+  store.put(SharedMap.from([]), { name: "map" })[Symbol.dispose]();
+  for (let i = 0; i < 80; i++) {
+    using ref = store.put(new Uint8Array(500_000).fill(i));
+    store.update<SharedMap<string, ObjectRef>>("map", map => map!.with([["key", ref]]));
+  }
+  expect(store.peek(store.peek<SharedMap<string, ObjectRef<Uint8Array>>>("map")!.get("key")!)![0]).toBe(79);
+});

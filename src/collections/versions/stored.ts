@@ -4,6 +4,7 @@ import { runSteps } from "../../base/async/steps.ts";
 import type { EncodeContext, MessageState } from "../../codec/context.ts";
 import { type FromStore, MIN_LEASED_PART_BYTES } from "../../codec/wire/parts.ts";
 import { handOut } from "../../native/views.ts";
+import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
 import type { Layout } from "../format.ts";
 import type { Entries } from "../read/entries.ts";
 import type { Stack } from "../read/stack.ts";
@@ -15,14 +16,14 @@ import { layeredOf } from "./table-parts.ts";
 const MIN_SHARED_BYTES = 1 << 14;
 
 /** Caches merged layouts, because an encoder may reduce the same value several times. */
-const flattened = new WeakMap<Stack, WeakRef<Layout>>();
+const flattened = new WeakMap<Stack, Weak<Layout>>();
 
 /** Returns the collection as one table. */
 export function plainLayout({ stack }: Entries): Layout {
   stack.checkMemory();
   if (stack.tables.length === 1) return stack.base.layout;
   const layout = flattened.get(stack)?.deref() ?? runSteps(merge(stack, 0)).base.layout;
-  flattened.set(stack, new WeakRef(layout));
+  flattened.set(stack, weakRef(layout));
   return layout;
 }
 
