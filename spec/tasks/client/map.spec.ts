@@ -3,6 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { InvalidArgumentError, StoreDestroyedError } from "../../../src/base/errors.ts";
 import { Channel } from "../../../src/channel/index.ts";
+import type { ObjectRef } from "../../../src/object/ref.ts";
 import { pendingOf } from "../../../src/store/access.ts";
 import { Store } from "../../../src/store/store.ts";
 import { Pool, TaskCancelledError, TaskError } from "../../../src/tasks/index.ts";
@@ -41,6 +42,20 @@ describe("map", () => {
     await until(() => existsSync(log) && readFileSync(log).length === 2);
     pendingOf(pool.store).fulfil(pending, item(7), true);
     expect((await mapped).map(bytes => bytes[0])).toEqual([...Array(8).fill(7), 1, 2]);
+  });
+
+  test("does not pull ahead of an iterator's pending items", async () => {
+    await using pool = await open(2);
+    const pulled: ObjectRef[] = [];
+    function* source() {
+      while (pulled.length < 20) yield pulled[pulled.push(pendingOf(pool.store).promise()) - 1] as ObjectRef<number>;
+    }
+    const stop = new AbortController();
+    const mapped = pool.map(tasks.sleep, source(), { signal: stop.signal });
+    await pool.run(tasks.add, 1, 2);
+    expect(pulled).toHaveLength(4);
+    stop.abort();
+    await expect(mapped).rejects.toThrow(TaskCancelledError);
   });
 
   test("captures large waiting items in the store and beyond its share, and frees them after a failure", async () => {

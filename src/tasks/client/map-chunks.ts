@@ -33,11 +33,14 @@ export interface MapPool {
   abort(results: readonly ObjectRef[]): void;
 }
 
+export const isCollection = (items: Items): boolean =>
+  Array.isArray(items) || items instanceof Set || items instanceof Map;
+
 /** Sends items in chunks. A collection's items are copied now, and an iterator's items as they are yielded. */
 export function sendChunks(items: Items, size: number, sink: ChunkSink): Promise<void> {
   // Uint8Array's `slice` copies, whereas Buffer's returns a view.
   if (isTypedArray(items)) return sendYielded(Uint8Array.prototype.slice.call(items), size, sink);
-  if (!(Array.isArray(items) || items instanceof Set || items instanceof Map)) return sendYielded(items, size, sink);
+  if (!isCollection(items)) return sendYielded(items, size, sink);
   const list = Array.from(items as Iterable<unknown>);
   return list.some(isThenable) ? sendYielded(preserveAll(list, sink), size, sink) : sendCollected(list, size, sink);
 }

@@ -6,14 +6,14 @@ import type { Duration } from "../../base/units/duration.ts";
 import { BUFFER_THRESHOLD } from "../../object/object-encoder.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { coalesced, now, startUserTimeout } from "../../runtime/time/clock.ts";
-import { inspectorOf, valuesOf } from "../../store/access.ts";
+import { inspectorOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { isPending } from "../protocol/arguments.ts";
 import { TaskCancelledError } from "../protocol/errors.ts";
 import { requestedErrors } from "../protocol/failure.ts";
 import { STORE_SHARE } from "../protocol/store-share.ts";
 import { MAP_POLL_MS } from "../timeouts.ts";
-import { ChunkSink, type Items, type MapPool, sendChunks } from "./map-chunks.ts";
+import { ChunkSink, type Items, isCollection, type MapPool, sendChunks } from "./map-chunks.ts";
 import { checkSignal, normalizeTimeout } from "./submit-options.ts";
 
 /** Options of `map`. */
@@ -56,7 +56,11 @@ export async function runMap(pool: MapPool, task: string, items: Items, settings
   const stopped = new AbortController();
   const { capacity, used } = pool.store.stats();
   const chunks = new RunningChunks(pool, stopped, capacity - used);
-  const sink = new ChunkSink(pool, stopped.signal, capacity - used, (result, chunk) => chunks.add(result, chunk));
+  // An iterator may start the work of each ref as it yields it, so pulling ahead of pending ones could fill the store.
+  const mayOvertake = isCollection(items);
+  const sink = new ChunkSink(pool, stopped.signal, capacity - used, (result, chunk) =>
+    chunks.add(result, mayOvertake ? chunk : []),
+  );
   const cancel = (why: string) => {
     chunks.isAborted = true;
     stopped.abort(new TaskCancelledError(`map of task "${task}" was cancelled: ${why}`, { task, pid: 0 }));
@@ -129,10 +133,10 @@ class RunningChunks {
     this.#aheadMs = Math.min(AHEAD_MS, freeBytes / BYTES_PER_MS);
   }
 
-  /** Adds a submitted chunk. Returns a promise if the next one must wait. */
-  add(result: ObjectRef, chunk: readonly unknown[]): Promise<void> | undefined {
+  /** Adds a submitted chunk, which others may overtake while one of `items` is pending. Returns a promise if the next must wait. */
+  add(result: ObjectRef, items: readonly unknown[]): Promise<void> | undefined {
     this.#running.set(result, this.#results.push([]) - 1);
-    if (chunk.some(this.#isPending)) this.#blocked.set(result, chunk.filter(this.#isPending));
+    if (items.some(this.#isPending)) this.#blocked.set(result, items.filter(this.#isPending));
     // The submission may have been waiting for space when the `map` stopped.
     if (this.#isClosed) return void this.close();
     this.#pollLater();
@@ -168,7 +172,12 @@ class RunningChunks {
     return this.#running.size - this.#blocked.size >= Math.max(workers * MIN_AHEAD, this.#aheadMs / this.#meanMs);
   }
 
-  readonly #isPending = (item: unknown): boolean => isRef(item) && isPending(this.#pool.store, item);
+  readonly #isPending = (item: unknown): boolean => {
+    if (!isRef(item) || !isPending(this.#pool.store, item)) return false;
+    // An object of another node is pending here although it exists.
+    const refs = refsOf(this.#pool.store);
+    return !refs.isNode || refs.originOf(item) === undefined;
+  };
 
   async #readWhile(isNeeded: () => boolean): Promise<void> {
     this.#isReading = true;
