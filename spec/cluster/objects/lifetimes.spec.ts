@@ -31,6 +31,18 @@ describe.skipIf(withoutDirectory)("lifetimes in a cluster", () => {
     await until(() => !has(a, kept));
   });
 
+  test("a published name keeps its object when the local name is rebound", async () => {
+    const ref = await a.store.putAsync(10, { name: "count", anywhere: true });
+    const first = String(ref);
+    ref[Symbol.dispose]();
+    expect(a.store.update<number>("count", count => count! + 1)).toBe(11);
+    evictUnreferenced(a);
+    expect(has(a, first)).toBe(true);
+    await a.store.putAsync(12, { name: "count", anywhere: true, replace: true });
+    await until(() => !has(a, first));
+    expect(await b.connection.get("count", { anywhere: true })).toBe(12);
+  });
+
   test("a name that is published over HTTP keeps its object, unless the request has ?pin=false", async () => {
     const refs = ["first", "second", "refused", "loose"].map(value => a.store.put(value));
     const [first, second, refused, loose] = refs.map(String) as [string, string, string, string];

@@ -29,7 +29,7 @@ export class ClusterNames {
 
   /** @throws (rejects) NameTakenError, NodeUnavailableError, DirectoryUnavailableError */
   async publish(name: string, ref: ObjectRef, replace: boolean): Promise<void> {
-    // The object has the same name locally, and that decides how long it lives.
+    // The object has the same name locally, so it needs no keeper.
     await this.#server.request("PUT", pathOf(name, { pin: "false" }), { body: { ref: ref.toString(), replace } });
   }
 

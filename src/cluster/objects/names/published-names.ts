@@ -1,7 +1,7 @@
 import { Code } from "../../../native/code.ts";
 import { idText, ObjectRef, parsedOriginOf } from "../../../object/ref.ts";
 import { now } from "../../../runtime/time/clock.ts";
-import { type GatedStore, gateOf, nodeAccessOf, refsOf } from "../../../store/access.ts";
+import { type GatedStore, gateOf, inspectorOf, nodeAccessOf, refsOf } from "../../../store/access.ts";
 import type { Store } from "../../../store/store.ts";
 import type { Directory } from "../../directory/directory.ts";
 import { PUBLISHED_OBJECT_POLL_MS } from "../../timeouts.ts";
@@ -19,6 +19,8 @@ interface Named {
   readonly name: string;
   readonly ref: ObjectRef;
   nextCheckAt: number;
+  /** Retains the object if its local name is rebound without a publication. */
+  held?: ObjectRef | undefined;
 }
 
 /** The names that this node has published. The name of a local object is removed once the object is gone. */
@@ -94,12 +96,14 @@ export class PublishedNames {
     const named = { name, ref, nextCheckAt: 0 };
     this.#names.set(name, named);
     this.tracked.track(named);
+    gateOf(this.#store).run(store => this.#hold(store, named));
   }
 
   delete(name: string): void {
     const named = this.#names.get(name);
     if (named !== undefined) {
       this.tracked.delete(named);
+      named.held?.[Symbol.dispose]();
       this.#removeKeeper(name, named.ref);
     }
     this.#texts.delete(name);
@@ -114,6 +118,13 @@ export class PublishedNames {
 
   #isLocal(ref: ObjectRef): boolean {
     return parsedOriginOf(ref)?.node === nodeAccessOf(this.#store).number;
+  }
+
+  // A ref, unlike a keeper, is in no snapshot and ends with the server. An evictable object stays evictable.
+  #hold(store: Store, named: Named): void {
+    const info = inspectorOf(store).objectInfo(named.ref);
+    if (this.#names.get(named.name) === named && info?.name === named.name && info.pinned.byName)
+      named.held = refsOf(store).tryHold(named.ref);
   }
 
   #removeKeeper(name: string, ref: ObjectRef): void {
