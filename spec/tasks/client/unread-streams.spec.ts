@@ -12,7 +12,7 @@ import { directory, freshName } from "../../store/fresh.ts";
 import { withoutDirectory } from "../../support/directory.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { until } from "../../support/until.ts";
-import { fail } from "../defined.ts";
+import { fail, numbers } from "../defined.ts";
 import {
   countOnceOpen,
   type Ending,
@@ -105,6 +105,22 @@ describe.each(KINDS)("with %s", kind => {
       expect(error).toBeInstanceOf(TaskCancelledError);
       expect(error.message).toContain('task "source" was cancelled: nobody can read its stream any more');
       expect(await pool.get(left!.done)).toBe(3);
+    },
+    TIMEOUT_MS,
+  );
+
+  test(
+    "a second loop over a stream that the first has stopped fails instead of ending early",
+    async () => {
+      const stream = numbers.with({ ...places[0] }).submit(100);
+      for await (const _ of stream) break;
+      const count = await pool.get(stream.done);
+      const rest: ObjectRef<number>[] = [];
+      const readOn = async () => {
+        for await (const ref of stream) rest.push(ref);
+      };
+      await expect(readOn()).rejects.toThrow("its reader left the loop");
+      expect([count < 100, rest.length]).toEqual([true, count - 1]);
     },
     TIMEOUT_MS,
   );

@@ -114,7 +114,17 @@ export async function sendStream(
     rejectResults(store, [end], new Failure({ kind: "cancelled", message, task, pid: process.pid, isRequested: true }));
     return "failed";
   }
-  await fulfilWhenFits(store, cell, null);
+  if (isDone) {
+    await fulfilWhenFits(store, cell, null);
+  } else {
+    // A second loop over the stream must not take the values so far for all.
+    const message = `task "${task}" was cancelled: its reader left the loop. To read on later, keep the stream's iterator`;
+    rejectResults(
+      store,
+      [cell],
+      new Failure({ kind: "cancelled", message, task, pid: process.pid, isRequested: true }),
+    );
+  }
   await fulfilWhenFits(store, end, count);
   return "done";
 }
