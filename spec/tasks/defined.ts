@@ -18,6 +18,9 @@ export const scribble = task(import.meta, "scribble", (bytes: Uint8Array) => {
 export const fail = task(import.meta, "fail", (what: string): number => {
   throw new RangeError(what);
 });
+export const refuse = task(import.meta, "refuse", (input: Uint8Array) => {
+  throw Object.assign(new RangeError("refused"), { size: () => input.length });
+});
 export const pidOf = task(import.meta, "pidOf", () => process.pid);
 export const sleep = task(import.meta, "sleep", async (ms: number) => {
   await Bun.sleep(ms);

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { Pool } from "../../../src/tasks/index.ts";
-import { cleanUpAfterEach, collected, directory } from "../../store/fresh.ts";
+import { cleanUpAfterEach, collected, directory, freshName } from "../../store/fresh.ts";
 import * as tasks from "../defined.ts";
 import { heldCount } from "../kept.ts";
 
@@ -68,3 +68,15 @@ test.each<[string, () => Promise<unknown>]>([
   },
   60_000,
 );
+
+test("an idle worker does not retain the views that its last error holds", async () => {
+  await using small = await Pool.open(freshName(), {
+    capacity: "16MiB",
+    lifetime: "last-close",
+    directory,
+    workers: 1,
+  });
+  await expect(small.run(tasks.refuse, new Uint8Array(3_000_000))).rejects.toThrow("refused");
+  const ref = await small.store.putAsync(new Uint8Array(14_000_000), { timeout: 30_000 });
+  expect(small.store.contains(ref)).toBe(true);
+}, 60_000);

@@ -7,8 +7,11 @@ import { isThenable } from "../../base/async/race.ts";
 import { nextTurn } from "../../runtime/time/clock.ts";
 import { isFulfilled, peek } from "../../runtime/values/values.ts";
 
-/** Returned promises whose values have not been captured yet, and which may settle in the current turn. */
-const uncaptured = new Set<Promise<unknown>>();
+/**
+ * A token for each returned promise whose value has not been captured yet, and which may settle in the current turn. A
+ * rejected promise itself would keep its error, and any views in that, until the next call.
+ */
+const uncaptured = new Set<object>();
 let waitingCalls = 0;
 
 /** Calls `run` and passes its result to `capture`: synchronously, unless the result is a pending promise. */
@@ -23,9 +26,10 @@ export function whenReturned<V, T>(run: () => V | PromiseLike<V>, capture: (valu
   if (!isThenable(returned)) return capture(returned);
   const promise = Promise.resolve(returned) as Promise<V>;
   if (isFulfilled(promise)) return capture(peek(promise));
-  uncaptured.add(promise);
+  const token = {};
+  uncaptured.add(token);
   return promise.then(value => {
-    uncaptured.delete(promise);
+    uncaptured.delete(token);
     return capture(value);
   });
 }
