@@ -440,8 +440,10 @@ test("a closed cache releases its memory while it is still referenced, and its c
   resolve(1);
   await expect(computing).rejects.toThrow(StoreClosedError);
   for (const closed of [cache, inner, cache.namespace("later")]) {
-    for (const method of ["get", "entry", "has", "set", "delete", "expire", "expireByTag", "clear", "stats"] as const)
-      expect(() => closed[method]("key", 1), method).toThrow(StoreClosedError);
+    for (const method of ["get", "entry", "has", "delete", "expire", "expireByTag", "stats"] as const)
+      expect(() => closed[method]("key"), method).toThrow(StoreClosedError);
+    expect(() => closed.set("key", 1)).toThrow(StoreClosedError);
+    expect(() => closed.clear()).toThrow(StoreClosedError);
     await expect(closed.getOrSet("key", () => 1)).rejects.toThrow(StoreClosedError);
   }
 });
