@@ -127,7 +127,7 @@ export declare class Cache<T = unknown> implements Disposable {
    */
   expire(key: string): boolean;
   /**
-   * Deletes all values with this tag, in this cache and its namespaces. Tags are hashed, so about one in 65,000 other
+   * Deletes all values with this tag, in this cache and its namespaces. Tags are hashed, so up to one in 4,096 other
    * tagged values may be deleted too.
    *
    * @example `cache.deleteByTag("users");`
