@@ -101,8 +101,8 @@ pythonTest("get reads the parts, which stay until the collection is dropped", as
   const program = `
 shop = store.peek("shop")
 print(store.get(shop["ref"]), shop["rows"].get_in(-1, "id"))
-catalog = store.get("shop")["catalog"]
 del shop
+catalog = store.get("shop")["catalog"]
 store.free("shop")
 print(store.stats()["objects"], len(catalog), catalog.get_in("sku-1", "sku"), list(catalog)[:3])
 del catalog
