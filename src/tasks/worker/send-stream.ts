@@ -105,26 +105,21 @@ export async function sendStream(
   } finally {
     poll.cancel();
   }
+  const failCancelled = (ref: ObjectRef, why: string) => {
+    const message = `task "${task}" was cancelled: ${why}`;
+    rejectResults(store, [ref], new Failure({ kind: "cancelled", message, task, pid: process.pid, isRequested: true }));
+  };
   // A reader that has left its loop has asked for the end, however the generator then came to stop.
   const hasLeft = () => checkpoint !== undefined && isStored(store, checkpoint) && store.peek(checkpoint) === false;
   if (cancellation.isAbandoned || (!isDone && cancellation.signal.aborted && !hasLeft())) {
     if (count > 0) pendingOf(store).fail(cell, Code.LOST);
     if (!isUnread) return "cancelled";
-    const message = `task "${task}" was cancelled: nobody can read its stream any more. Hold the stream, not only its done`;
-    rejectResults(store, [end], new Failure({ kind: "cancelled", message, task, pid: process.pid, isRequested: true }));
+    failCancelled(end, "nobody can read its stream any more. Hold the stream, not only its done");
     return "failed";
   }
-  if (isDone) {
-    await fulfilWhenFits(store, cell, null);
-  } else {
-    // A second loop over the stream must not take the values so far for all.
-    const message = `task "${task}" was cancelled: its reader left the loop. To read on later, keep the stream's iterator`;
-    rejectResults(
-      store,
-      [cell],
-      new Failure({ kind: "cancelled", message, task, pid: process.pid, isRequested: true }),
-    );
-  }
+  // A second loop over a stopped generator's stream must not take the values so far for all.
+  if (isDone) await fulfilWhenFits(store, cell, null);
+  else failCancelled(cell, "its reader left the loop. To read on later, keep the stream's iterator");
   await fulfilWhenFits(store, end, count);
   return "done";
 }
