@@ -220,7 +220,8 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
     };
     expect(await get()).toEqual([200, { v: 13 }]);
     expect(await get()).toEqual([200, { v: 13 }]);
-    expect(a.store.usage().some(({ pid }) => pid === a.server.child.pid)).toBe(false);
+    const copy = a.store.objects().find(object => ObjectRef.parse(object.ref).equals(ref));
+    expect(copy).toMatchObject({ handles: 0, leases: 0 });
     b.store.free(ref);
     await until(async () => (await get())[0] === 410);
   });
