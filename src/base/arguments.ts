@@ -86,7 +86,7 @@ export function checkOptions(
   isCallback = false,
 ): void {
   if (options === undefined || options === null) return;
-  if (typeof options === "object" && !(Symbol.iterator in options || options instanceof Date)) names.check(options);
+  if (typeof options === "object" && !(Symbol.iterator in options)) names.check(options);
   else if (!(isCallback && isCount(options)))
     throw new InvalidArgumentError(`the options are ${showValue(options)}`, {}, `pass an object such as ${example}`);
 }

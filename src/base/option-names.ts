@@ -39,7 +39,8 @@ export class OptionNames<Options extends object = object> {
   readonly #kinds: ReadonlyMap<string, Kind>;
   readonly #hints: Hints;
   /** The last name checked at each position. Most calls repeat them, and a comparison is cheaper than a lookup. */
-  readonly #recent: (readonly [name: string, kind: Kind])[];
+  readonly #recentNames: string[];
+  readonly #recentKinds: Kind[];
 
   /** @param table lists every option, so that the compiler reports a missing one */
   constructor(call: string, table: Table<Options>, hints: Hints = {}) {
@@ -47,7 +48,8 @@ export class OptionNames<Options extends object = object> {
     this.#call = call;
     this.#kinds = new Map(entries);
     this.#hints = hints;
-    this.#recent = new Array(RECENT_NAMES).fill(entries[0]);
+    this.#recentNames = new Array(RECENT_NAMES).fill(entries[0]?.[0]);
+    this.#recentKinds = new Array(RECENT_NAMES).fill(entries[0]?.[1]);
   }
 
   /** Returns the options of another function, which accepts these and `more`. */
@@ -67,10 +69,11 @@ export class OptionNames<Options extends object = object> {
 
   /** @throws InvalidArgumentError for an unknown option, or a boolean one with a value of another type */
   check(options: object): void {
+    const names = this.#recentNames;
+    const kinds = this.#recentKinds;
     let position = 0;
     for (const name in options) {
-      const recent = position < RECENT_NAMES ? this.#recent[position] : undefined;
-      const kind = recent !== undefined && recent[0] === name ? recent[1] : this.#lookUp(name, position);
+      const kind = names[position] === name ? kinds[position] : this.#lookUp(name, position);
       position++;
       if (kind === 1) continue;
       const value = (options as Record<string, unknown>)[name];
@@ -80,11 +83,16 @@ export class OptionNames<Options extends object = object> {
       else if (typeof value !== "boolean" && value !== null)
         throw new InvalidArgumentError(`${name} is ${showValue(value)}`, {}, "use true or false");
     }
+    // It has no properties, and would be an expiry time that is ignored.
+    if (position === 0 && options instanceof Date)
+      throw new InvalidArgumentError(`the options of ${this.#call} are a Date`, {}, "pass an object with options");
   }
 
   #lookUp(name: string, position: number): Kind | undefined {
     const kind = this.#kinds.get(name);
-    if (kind !== undefined && position < RECENT_NAMES) this.#recent[position] = [name, kind];
+    if (kind === undefined || position >= RECENT_NAMES) return kind;
+    this.#recentNames[position] = name;
+    this.#recentKinds[position] = kind;
     return kind;
   }
 
