@@ -221,6 +221,13 @@ int32_t pm_file_table_failed(pm_client *client, uint64_t file_offset, const char
 	return pm_fail(PLASMID_E_SPILL, "reading %s: %s", path, strerror(errno));
 }
 
+uint64_t pm_file_table_length(const pm_client *client, uint64_t file_offset) {
+	char path[PM_SPILL_PATH_MAX];
+	pm_file_info info;
+	pm_directories_file_path(client, number_of(client, file_offset), false, path);
+	return pm_file_stat_at(PM_WORKING_DIRECTORY, path, &info) == 0 ? info.bytes : 0;
+}
+
 int pm_file_table_open(const pm_client *client, uint64_t file_offset, char *path) {
 	pm_directories_file_path(client, number_of(client, file_offset), false, path);
 	return pm_file_open(PM_WORKING_DIRECTORY, path, PM_OPEN_NOFOLLOW);

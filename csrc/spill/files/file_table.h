@@ -51,6 +51,10 @@ void pm_file_table_release(pm_client *client, uint32_t index);
  * the number removed, or LOCK_TIMEOUT. */
 int32_t pm_file_table_remove_dead(pm_client *client);
 
+/* Returns the length on disk of the spill file that `file_offset` points into, or 0 if this process cannot find it. Runs
+ * without the lock. */
+uint64_t pm_file_table_length(const pm_client *client, uint64_t file_offset);
+
 /* Opens the spill file that `file_offset` points into, and writes its path to `path` for error messages. Returns the
  * descriptor, or -1 with errno. This runs without the lock, so the file may have been replaced; the caller must verify
  * what it reads. */

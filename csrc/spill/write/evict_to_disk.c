@@ -316,11 +316,46 @@ static int32_t is_over_quota(pm_client *client, uint64_t bytes) {
 	return r;
 }
 
+static int32_t forget_copy(pm_client *client, pm_victim *victim) {
+	int32_t r = pm_lock(client);
+	if (r != 0)
+		return r;
+	if (pm_load(&pm_entry_at(client, victim->slot)->word) == victim->word)
+		pm_disk_location_clear(client, victim->slot);
+	pm_unlock(client);
+	victim->clean = false;
+	return 0;
+}
+
+/* A restart or a cleaner of temporary directories may have removed a file since its objects were restored. Memory then has
+ * their only copy, so they must be written again. Returns 0, or LOCK_TIMEOUT. */
+static int32_t forget_missing_copies(pm_client *client, pm_victim *victims, uint32_t count) {
+	uint32_t file = 0;
+	uint64_t length = 0;
+	int32_t r = 0;
+	for (uint32_t i = 0; i < count && r == 0; i++) {
+		if (!victims[i].clean)
+			continue;
+		const uint64_t file_offset = pm_load(&client->locations[victims[i].slot].file_offset);
+		if (pm_file_offset_file(file_offset) != file) {
+			file = pm_file_offset_file(file_offset);
+			length = pm_file_table_length(client, file_offset);
+		}
+		if (pm_file_offset_bytes(file_offset) + victims[i].bytes > length)
+			r = forget_copy(client, &victims[i]);
+	}
+	return r;
+}
+
 /* Evicts the objects in `victims`, in order, until `wanted` bytes are freed. Returns the number evicted, or an
  * error. */
 static int32_t evict_victims(pm_client *client, pm_victim *victims, uint32_t found, uint64_t wanted) {
 	uint64_t bytes;
 	uint32_t count = choose(client, victims, found, wanted, &bytes);
+	int32_t r = forget_missing_copies(client, victims, count);
+	if (r != 0)
+		return r;
+	count = choose(client, victims, count, wanted, &bytes); /* more may have to be written now */
 	int32_t clean = publish_all(client, victims, count, true, 0);
 	if (clean < 0 || bytes == 0)
 		return clean;

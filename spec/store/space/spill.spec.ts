@@ -1,5 +1,14 @@
 import { expect, test } from "bun:test";
-import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { basename, dirname, join } from "node:path";
 import {
   InvalidArgumentError,
@@ -258,6 +267,31 @@ test("a removed spill directory is created again by the next spill, and by an op
   const refs = fill();
   expect(store.getSync<Uint8Array>(refs[0]!)[499_999]).toBe(0);
   expect(filesIn(folder).length).toBeGreaterThan(0);
+});
+
+const LOSSES: Record<string, (file: string) => void> = {
+  deleted: file => rmSync(file),
+  truncated: file => truncateSync(file, 4096),
+  "deleted with its directory": file => rmSync(dirname(file), { recursive: true, force: true }),
+};
+
+test.each(Object.keys(LOSSES))("a restored object is written again if its file was %s", loss => {
+  const folder = spillFolder();
+  const store = spilling({ spill: folder });
+  const stateOf = (ref: ObjectRef) => store.objects().find(each => each.ref === `${ref}`)!.state;
+  const evictAll = () => Array.from({ length: COUNT }, (_, i) => store.put(numbers(i)));
+  const refs = Array.from({ length: 10 }, (_, i) => store.put(numbers(i)));
+  for (const other of evictAll()) other[Symbol.dispose]();
+  const read = () => refs.map(ref => store.lease(ref).use(value => value.slice()));
+  read();
+  expect(refs.map(stateOf)).toEqual(Array(10).fill("sealed"));
+
+  for (const file of filesIn(folder)) LOSSES[loss]!(file);
+  const others = evictAll();
+  expect(refs.map(stateOf)).toEqual(Array(10).fill("spilled"));
+  expect(read()).toEqual(refs.map((_, i) => numbers(i)));
+  for (const [i, ref] of others.entries()) store.lease(ref).use(value => expect(value).toEqual(numbers(i)));
+  store.check();
 });
 
 test("a changed byte in a spill file causes an ObjectLostError that names the directory", async () => {

@@ -93,6 +93,44 @@ test.each(Object.keys(RESTARTS))(
   60_000,
 );
 
+test.each(Object.keys(RESTARTS))(
+  "results that were read back into memory outlast their files, with %s",
+  async restart => {
+    using _ = warnings();
+    const name = freshName();
+    const options = { ...OPTIONS, workers: 0 };
+    const pinned: string[] = [];
+    /** Holds results until the pinned ones, which are older, have gone to disk. */
+    async function pushOut(pool: Pool): Promise<void> {
+      using held = new DisposableStack();
+      const isOnDisk = (ref: string) => pool.store.objects().find(each => each.ref === ref)!.state === "spilled";
+      for (let i = 0; i < 32 && !pinned.every(isOnDisk); i++)
+        await pool.store.wait([held.use(resize.with({ pool }).submit(Uint8Array.of(0), MIB / 8))]);
+      expect(pinned.map(isOnDisk)).toEqual([true, true]);
+    }
+    const read = ({ store }: Pool) =>
+      pinned.map(ref => store.lease(store.parse<Uint8Array>(ref)).use(value => value.at(-1)));
+    {
+      await using pool = await Pool.open(name, options);
+      for (const byte of [1, 2]) {
+        const ref = resize.with({ pool }).submit(Uint8Array.of(byte), MIB / 8);
+        await pool.store.wait([ref]);
+        pool.store.pin(ref);
+        pinned.push(`${ref}`);
+      }
+      await pushOut(pool);
+      expect([read(pool), pool.store.stats().spilled]).toEqual([[1, 2], 0]);
+    }
+    process.env.TMPDIR = RESTARTS[restart]!(process.env.TMPDIR!);
+
+    await using pool = await Pool.open(name, options);
+    await pushOut(pool);
+    expect(read(pool)).toEqual([1, 2]);
+    pool.store.check();
+  },
+  60_000,
+);
+
 test("a directory stays while it has files, and then gives way, also beside a process that stays", async () => {
   using _ = warnings();
   const [first, second] = [process.env.TMPDIR!, spillFolder()];
