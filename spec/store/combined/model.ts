@@ -38,6 +38,8 @@ export interface Truth {
   isFreed: boolean;
   /** Whether it shares its collections' tables with the next version, which then writes only its changes. */
   isLayered: boolean;
+  /** The surplus that an update without room for a merge has left. It may stay until a sixteenth of the base has changed. */
+  postponedBytes: number;
   wasContained: boolean;
 }
 

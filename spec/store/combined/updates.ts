@@ -64,6 +64,11 @@ function liveBytes({ collections }: Truth): number {
   return bytes;
 }
 
+/** The space of the collections beyond twice that of their entries. */
+function surplusBytes(truth: Truth): number {
+  return Math.max(0, collectionBytes(truth) - 2 * liveBytes(truth));
+}
+
 /** A series of updates of one name. The model gets one new version for all of them. */
 class Updates implements Disposable {
   readonly name: string;
@@ -183,10 +188,18 @@ class Updates implements Disposable {
     world.checkObjects([latest], new Set(latest.mayHold));
     // The read has measured it, which changes what a follower may hold.
     world.bind(this.name, latest);
-    // The bytes of deleted entries return with a merge, if there is room for one.
-    const bytes = collectionBytes(latest);
-    if (this.#isDone && !world.config.spills && world.fits(collectionBytes(this.#old) + bytes))
-      ok(bytes < 2 * liveBytes(latest) + 256 * KIB, `${bytes} bytes are stored for ${liveBytes(latest)}`);
+    if (this.#isDone) this.#checkSpace();
+  }
+
+  /** The bytes of deleted entries return with a merge, if there is room for one. */
+  #checkSpace(): void {
+    const world = this.#world;
+    const next = this.#next;
+    const bytes = collectionBytes(next);
+    const surplus = surplusBytes(next);
+    const hasRoom = !world.config.spills && world.fits(collectionBytes(this.#old) + bytes);
+    if (hasRoom) ok(surplus < next.postponedBytes + 256 * KIB, `${bytes} bytes are stored for ${liveBytes(next)}`);
+    next.postponedBytes = hasRoom ? Math.min(next.postponedBytes, surplus) : surplus;
   }
 
   [Symbol.dispose](): void {
@@ -338,7 +351,9 @@ export const updates: Feature = {
         measure(value, next);
         world.checkValue(value, next);
         const footprint = footprintOf(next);
-        await putValue(world, value, next, world.fits(footprint.bytes, footprint), { name, isAsync });
+        const mustFit = world.fits(footprint.bytes, footprint);
+        if (!mustFit || world.config.spills) next.postponedBytes = surplusBytes(next);
+        await putValue(world, value, next, mustFit, { name, isAsync });
         world.checkValue(value, next);
         world.checkValue(held.value, held.truth);
       },

@@ -135,7 +135,8 @@ export function newTruth(id: number, shape: Shape, candidates: readonly Truth[] 
     return { ...kind, keyCount, padding, entries, byteLength: 0 };
   });
   for (const child of mayHold) child.wasContained = true;
-  return { ...UNBOUND, id, padding: isBare ? 0 : shape.padding, isBare, children, collections, mayHold };
+  const padding = isBare ? 0 : shape.padding;
+  return { ...UNBOUND, id, padding, isBare, children, collections, mayHold, postponedBytes: 0 };
 }
 
 const UNBOUND = {
