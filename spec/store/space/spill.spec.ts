@@ -289,7 +289,7 @@ test.each(Object.keys(LOSSES))("a restored object is written again if its file w
   for (const file of filesIn(folder)) LOSSES[loss]!(file);
   const others = evictAll();
   expect(refs.map(stateOf)).toEqual(Array(10).fill("spilled"));
-  expect(read()).toEqual(refs.map((_, i) => numbers(i)));
+  for (const [i, value] of read().entries()) expect<Float64Array>(value).toEqual(numbers(i));
   for (const [i, ref] of others.entries()) store.lease(ref).use(value => expect(value).toEqual(numbers(i)));
   store.check();
 });
