@@ -12,10 +12,9 @@ if (examples.length === 0) throw new Error(`found no examples in ${root}`);
 const { PLASMID_BACKEND: _, ...shared } = process.env;
 const inProcess = { ...shared, PLASMID_BACKEND: "memory" };
 
-test("no example needs Bun, or import.meta.main, which Node.js 24.0 lacks", () => {
+test("no example needs Bun", () => {
   const files = [...new Bun.Glob("examples/support/*.ts").scanSync(root), ...examples];
-  const needsBun = (file: string) =>
-    /\bBun\.\w|"bun:|meta\.(main|dir|path)\b/.test(readFileSync(join(root, file), "utf8"));
+  const needsBun = (file: string) => /\bBun\.\w|"bun:|meta\.(dir|path)\b/.test(readFileSync(join(root, file), "utf8"));
   expect(files.filter(needsBun)).toEqual([]);
 });
 

@@ -66,9 +66,6 @@ describe("this repository", () => {
     const usingBun = portable.filter(({ path }) => usesBun(readFileSync(join(root, "src", path), "utf8")));
     // Only the collector of Bun imports this one.
     expect(usingBun.map(({ path }) => path)).toEqual(["runtime/collector/jit-roots.ts"]);
-    // Node.js 24 lacks these methods; see runtime/values/maps.ts and hex.ts.
-    const newMethod = /\.(getOrInsert|getOrInsertComputed|toHex|fromHex)\b/;
-    expect(portable.filter(({ path }) => newMethod.test(readFileSync(join(root, "src", path), "utf8")))).toEqual([]);
     const usedOnBun = portable.flatMap(({ path, uses }) =>
       uses
         .filter(

@@ -31,7 +31,7 @@ test("every import of the package in an old Node.js fails with a message that na
     const message = output.split("\n").find(line => /^\w*Error\b/.test(line));
     expect([code, message]).toEqual([
       1,
-      expect.stringMatching(/needs (Node\.js 24 or newer, or )?Bun.* but this is Node\.js 18/),
+      expect.stringMatching(/needs (Node\.js 26 or newer, or )?Bun.* but this is Node\.js 18/),
     ]);
   }
 }, 120_000);
@@ -52,7 +52,7 @@ test("the command reports what it needs if the PATH has no runtime", async () =>
   const version = () => run([command, "--version"], { env: { PATH: folder.path } });
   expect(await version()).toMatchObject({
     code: 1,
-    output: expect.stringMatching(/^plasmid needs Bun .* Node\.js 24.*\n$/),
+    output: expect.stringMatching(/^plasmid needs Bun .* Node\.js 26.*\n$/),
   });
   symlinkSync(await installNode("18.20.8"), join(folder.path, "node"));
   expect(await version()).toMatchObject({

@@ -3,7 +3,7 @@
  * Everything is measured in Node.js processes, which load the package's bundle.
  */
 import { join } from "node:path";
-import { OLDEST_NODE } from "../../scripts/node/install.ts";
+import { NEWEST_NODE } from "../../scripts/node/install.ts";
 import { DATA_SETS } from "../collections/data.ts";
 import { TABLES } from "../collections/tables.ts";
 import { RedisServer } from "../peers/redis.ts";
@@ -30,7 +30,7 @@ async function products(): Promise<void> {
   await TABLES.lmdb.build(place, entries);
 
   const ns = await resultOf<Record<"sharedMap" | "lmdb", number[]>>("node-lookups", place.store.name, place.path);
-  const note = `Node.js ${OLDEST_NODE}`;
+  const note = `Node.js ${NEWEST_NODE}`;
   report({ what: "one record of 1,000,000", ...against("lmdb", "ns", ns.sharedMap, ns.lmdb), note });
 
   const mib = { sharedMap: [] as number[], lmdb: [] as number[], nothing: [] as number[] };

@@ -1,5 +1,5 @@
 import { run } from "../../scripts/command.ts";
-import { OLDEST_NODE } from "../../scripts/node/install.ts";
+import { NEWEST_NODE } from "../../scripts/node/install.ts";
 
 const PACKAGES = [
   "msgpackr",
@@ -16,7 +16,7 @@ const PACKAGES = [
 
 /** Returns the versions of the installed libraries and servers that Plasmid is compared with, by name. */
 export async function installedVersions(): Promise<Record<string, string>> {
-  const versions: Record<string, string> = { "Node.js": OLDEST_NODE };
+  const versions: Record<string, string> = { "Node.js": NEWEST_NODE };
   for (const name of PACKAGES) {
     try {
       versions[name] = (await Bun.file(Bun.resolveSync(`${name}/package.json`, import.meta.dir)).json()).version;

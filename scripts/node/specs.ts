@@ -9,7 +9,7 @@ import type { Outcome } from "../test/report.ts";
 import { runSpecs, type SpecOptions } from "../test/specs.ts";
 import { specsOf } from "../test/tiers.ts";
 import { variantForNode } from "./bundle.ts";
-import { DIRECTORIES, FILES, testsFor } from "./exceptions/index.ts";
+import { DIRECTORIES, FILES, TESTS } from "./exceptions/index.ts";
 import { OTHER_SPECS } from "./exceptions/tasks.ts";
 import { installNode } from "./install.ts";
 import { bundleForNode } from "./single-file.ts";
@@ -74,5 +74,5 @@ export async function runSpecsOnNode(
   const env = { ...variables, ...options.env, PATH: `${dirname(node)}${delimiter}${process.env.PATH}` };
   await run([node, join(import.meta.dir, "test", "cached-bundle.cjs")], { env: { ...env, NODE_OPTIONS: "" } });
   const bun = [node, join(import.meta.dir, "test", "run.ts")];
-  return runSpecs(specs, { only: patternsOf(...testsFor(version), ...tests), ...options, bun, env, isUnbundled: true });
+  return runSpecs(specs, { only: patternsOf(...TESTS, ...tests), ...options, bun, env, isUnbundled: true });
 }

@@ -1,6 +1,6 @@
 /** Reruns the public API's specs with in-process stores. */
 import { updateMemoryCore } from "../build/memory-core.ts";
-import { OLDEST_NODE } from "../node/install.ts";
+import { NEWEST_NODE } from "../node/install.ts";
 import { nodeSpecs, runSpecsOnNode } from "../node/specs.ts";
 import { quick } from "../test/environment.ts";
 import { type ExceptedFiles, type ExceptedTests, patternsOf } from "../test/exceptions.ts";
@@ -252,7 +252,7 @@ async function runInProcess(runtime: "Bun" | "Node.js"): Promise<Outcome> {
   if (runtime === "Bun") return runSpecs(specs, { env: ENV, only: patternsOf(TESTS) });
   const onNode = new Set(nodeSpecs());
   return runSpecsOnNode(
-    OLDEST_NODE,
+    NEWEST_NODE,
     specs.filter(spec => onNode.has(spec)),
     { env: ENV, tests: [TESTS, TESTS_ON_NODE] },
   );

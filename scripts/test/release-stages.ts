@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildNodeBundle } from "../node/bundle.ts";
-import { installNode, NEWEST_NODE, OLDEST_NODE } from "../node/install.ts";
+import { FIRST_NODE, installNode, NEWEST_NODE } from "../node/install.ts";
 import { nodeSpecs, runSpecsOnNode } from "../node/specs.ts";
 import { root } from "../paths.ts";
 import { NEWER_BUN, runSpecsOnBun } from "../platforms/bun.ts";
@@ -51,12 +51,12 @@ export const RELEASE_STAGES: readonly Stage[] = [
   },
   {
     name: "other-node",
-    about: `the library's specs and the views on Node.js ${NEWEST_NODE}, and the command line on ${OLDEST_NODE}`,
+    about: `the library's specs on Node.js ${FIRST_NODE}, and the views and the command line on ${NEWEST_NODE}`,
     programs: [...FEATURE_PROGRAMS, "zig"],
     run: report =>
       Promise.all([
         report.step("other-node: views", runViewsOnNewestNode),
-        report.step("other-node: specs", () => runSpecsOnNode(NEWEST_NODE, nodeSpecs())),
+        report.step("other-node: specs", () => runSpecsOnNode(FIRST_NODE, nodeSpecs())),
         report.step("other-node: command line", runCommandLineOnNode),
       ]),
   },

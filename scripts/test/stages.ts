@@ -3,7 +3,7 @@
  * on Node.js. The stages are independent, and run concurrently as CPU slots allow.
  */
 import { run } from "../command.ts";
-import { FIRST_NODE, OLDEST_NODE } from "../node/install.ts";
+import { FIRST_NODE, NEWEST_NODE } from "../node/install.ts";
 import { nodeSpecs, runSpecsOnNode } from "../node/specs.ts";
 import type { Preset } from "../paths.ts";
 import { FEATURE_PROGRAMS, MAIN_PROGRAMS, type Program } from "../tools/programs.ts";
@@ -81,11 +81,11 @@ export const STAGES: readonly Stage[] = [
   },
   {
     name: "node",
-    about: `the library's specs on Node.js ${OLDEST_NODE}`,
+    about: `the library's specs on Node.js ${NEWEST_NODE}`,
     programs: ["redis-server"],
     run: report => {
       const specs = nodeSpecs().filter(spec => !MAIN_NODE_SPECS.includes(spec));
-      return report.step("node", () => runSpecsOnNode(OLDEST_NODE, specs));
+      return report.step("node", () => runSpecsOnNode(NEWEST_NODE, specs));
     },
   },
   specStage("models", "model checks of the store's protocol and of memory order", ["spin", "relacy", "g++"]),

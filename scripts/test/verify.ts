@@ -2,7 +2,7 @@
  * `bun run verify`: the main tests of every feature, in five minutes. `verify:full` has the linters and all other tests.
  * `bun run verify FILTER…` runs only the specs whose paths contain a filter, from any stage.
  */
-import { OLDEST_NODE } from "../node/install.ts";
+import { NEWEST_NODE } from "../node/install.ts";
 import { runSpecsOnNode } from "../node/specs.ts";
 import { FEATURE_PROGRAMS, MAIN_PROGRAMS } from "../tools/programs.ts";
 import { runCoreGroups } from "./core.ts";
@@ -41,6 +41,6 @@ await runCommand("verify", programs, report => {
       withSharedMemory(CORE_TESTS_MIB, () => runCoreGroups("release", ["main_tests"], quick)),
     ),
     report.step("specs", () => runSpecs(MAIN_SPECS, { sharedMiBOf })),
-    report.step(`specs on Node.js ${OLDEST_NODE}`, () => runSpecsOnNode(OLDEST_NODE, MAIN_NODE_SPECS, { sharedMiBOf })),
+    report.step(`specs on Node.js ${NEWEST_NODE}`, () => runSpecsOnNode(NEWEST_NODE, MAIN_NODE_SPECS, { sharedMiBOf })),
   ]);
 });

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "
 import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, utimesSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../../scripts/command.ts";
-import { installNode, NEWEST_NODE } from "../../scripts/node/install.ts";
+import { installNode } from "../../scripts/node/install.ts";
 import { TestFolder } from "../server/serve.ts";
 import { freePort } from "../support/directory.ts";
 import { pack } from "../support/package.ts";
@@ -226,7 +226,7 @@ test("a single executable application uses stores, and refuses tasks and workers
       Pool.open("sea", { workers: 1 }).catch(error => console.log(error.code, error.message));`,
     "use-store.js": USE_STORE,
   });
-  await succeed([await installNode(NEWEST_NODE), "--build-sea", "sea.json"], directory);
+  await succeed([await installNode(), "--build-sea", "sea.json"], directory);
   expect((await succeed([join(directory, "app")], directory)).split("\n")).toEqual([
     "42",
     expect.stringMatching(/single executable application.*Run the application with node/),

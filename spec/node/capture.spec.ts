@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { run } from "../../scripts/command.ts";
-import { FIRST_NODE, installNode, NODE_VERSIONS } from "../../scripts/node/install.ts";
+import { installNode, NODE_VERSIONS } from "../../scripts/node/install.ts";
 import { linkForNode } from "../support/package.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { writeFile } from "../support/sandbox.ts";
@@ -35,9 +35,6 @@ const FILES = {
   "node_modules/server/require.mjs": 'export { default as name } from "./name.js";',
   "node_modules/server/name.js": 'module.exports = "server";',
   "serves.mjs": 'import name from "server"; console.log(name);',
-  "works.mjs": `import { createRequire } from "node:module"; import { encode } from "plasmid-store/codec"; import { next } from "./module.mjs";
-    console.log(createRequire(import.meta.url)("./common.js").next()(), encode(next, { code: true }).length > 0);`,
-  "simple.mjs": 'import { next } from "./common.js"; console.log(next()());',
 };
 
 beforeAll(async () => {
@@ -57,18 +54,4 @@ test.each([...NODE_VERSIONS])("Node.js %s rewrites required ES modules, but not 
   const output = `${"1\n".repeat(Object.keys(REQUIRED).length)}false\nfalse\n`;
   expect(await runWith(version, "requires.cjs")).toMatchObject({ code: 0, output });
   expect(await runWith(version, "serves.mjs")).toMatchObject({ code: 0, output: "server\n" });
-});
-
-test("an application that the bug of early versions stops gets the reason first", async () => {
-  const { code, output } = await runWith(FIRST_NODE, "serves.mjs");
-  expect(code).toBe(1);
-  expect(output).toMatch(
-    /^.*PLASMID_NODE_HOOKS.* a bug of Node\.js 24\.0\.0 .*server\/index\.js.* Use Node\.js 24\.11\.1/,
-  );
-});
-
-test("other applications run on early versions, and are warned only if they import CommonJS", async () => {
-  expect(await runWith(FIRST_NODE, "works.mjs")).toMatchObject({ code: 0, output: "1 true\n" });
-  const { code, output } = await runWith(FIRST_NODE, "simple.mjs");
-  expect([code, output.match(/^1$|PLASMID_NODE_HOOKS/gm)?.sort()]).toEqual([0, ["1", "PLASMID_NODE_HOOKS"]]);
 });

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../../scripts/command.ts";
-import { installNode, NEWEST_NODE } from "../../scripts/node/install.ts";
+import { installNode } from "../../scripts/node/install.ts";
 import { SharedDirectory } from "../../scripts/support/leftovers.ts";
 import { linkForNode } from "../support/package.ts";
 import { temporaryFolder } from "../support/program.ts";
@@ -43,8 +43,8 @@ afterAll(() => {
   shared[Symbol.dispose]();
 });
 
-async function runApp(flags: string, version?: string) {
-  const command = [await installNode(version), "--no-warnings", ...flags.split(" "), "container.cjs"];
+async function runApp(flags: string) {
+  const command = [await installNode(), "--no-warnings", ...flags.split(" "), "container.cjs"];
   return await run(command, { cwd: project.path, env: shared.env });
 }
 
@@ -80,8 +80,8 @@ test("without the addon, large arrays of every kind are encoded without listing 
 test("a pool names each permission that it lacks", async () => {
   let flags = "--permission --allow-fs-read=* --allow-fs-write=* --allow-addons";
   for (const flag of ["--allow-net", "--allow-child-process"]) {
-    expect((await runApp(flags, NEWEST_NODE)).output).toContain(`Use ${flag}`);
+    expect((await runApp(flags)).output).toContain(`Use ${flag}`);
     flags += ` ${flag}`;
   }
-  expect((await runApp(flags, NEWEST_NODE)).output).toMatch(OUTPUT);
+  expect((await runApp(flags)).output).toMatch(OUTPUT);
 });

@@ -16,7 +16,7 @@ import manifest from "../../package.json" with { type: "json" };
 import { MEMORY_CORE, updateMemoryCore } from "../../scripts/build/memory-core.ts";
 import { run } from "../../scripts/command.ts";
 import { NODE_BUNDLE } from "../../scripts/node/bundle.ts";
-import { installNode, NEWEST_NODE, NODE_VERSIONS } from "../../scripts/node/install.ts";
+import { FIRST_NODE, installNode, NODE_VERSIONS } from "../../scripts/node/install.ts";
 import { builtLibrary, root } from "../../scripts/paths.ts";
 import { SharedDirectory } from "../../scripts/support/leftovers.ts";
 import { installFromNpm } from "../../scripts/tools/npm.ts";
@@ -165,7 +165,7 @@ describe("from a tarball that npm has installed", () => {
     Bun: async () => [bun],
     "Bun with --no-addons": async () => [bun, "--no-addons"],
     "Node.js with --no-addons": async () => [node, "--no-addons", ...confined],
-    "the newest Node.js with --no-addons": async () => [await installNode(NEWEST_NODE), "--no-addons"],
+    "the first Node.js with --no-addons": async () => [await installNode(FIRST_NODE), "--no-addons"],
   };
   for (const [runtime, command] of Object.entries(withoutNativeCode)) {
     test.each(["darwin", "win32"])(

@@ -7,7 +7,6 @@ import { root } from "../../scripts/paths.ts";
 type Fits<Bun, Node extends Partial<Bun>> = [Bun, Node];
 
 export type Variants = [
-  Fits<typeof import("../../src/runtime/values/hex.ts"), typeof import("../../src/runtime/values/hex.node.ts")>,
   Fits<
     Omit<typeof import("../../src/runtime/context/await-flow.ts"), "FlowPromise">,
     typeof import("../../src/runtime/context/await-flow.node.ts")

@@ -117,7 +117,7 @@ for (const compiler of ["typescript", "typescript-5.9"]) {
 test("publint and attw accept the tarball", async () => {
   const publint = await run([process.execPath, join(modules, "publint", "src", "cli.js"), "run", tarball, "--strict"]);
   expect(publint.output).toContain("All good!");
-  // Bun and Node.js 24 load ES modules for require(), too.
+  // Bun and Node.js load ES modules for require(), too.
   const attw = join(modules, "@arethetypeswrong", "cli", "dist", "index.js");
   const { code, output } = await run([process.execPath, attw, tarball, "--profile", "esm-only", "--no-color"]);
   expect([code, code === 0 ? "" : output]).toEqual([0, ""]);

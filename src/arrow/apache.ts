@@ -1,5 +1,4 @@
 import { InvalidArgumentError } from "../base/errors.ts";
-import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { type Chunk, ChunkWriter } from "./chunk.ts";
 import { parseFormat, Type } from "./format.ts";
 import { commonArgs, describe, type Library, type LibraryField, type LibraryType, TYPE_NAMES } from "./library.ts";
@@ -140,7 +139,7 @@ export class Apache implements Library {
     );
     const vector =
       dictionary &&
-      getOrInsertComputed(dictionaries, dictionary, () => {
+      dictionaries.getOrInsertComputed(dictionary, () => {
         const chunks = dictionary.length > 0 ? dictionary : [emptyArray(field.dictionary!)];
         return new this.#arrow.Vector(
           chunks.map(chunk => this.#data(type.dictionary!, field.dictionary!, chunk, dictionaries)),

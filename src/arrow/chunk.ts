@@ -1,5 +1,4 @@
 import { InvalidArgumentError } from "../base/errors.ts";
-import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { sliceBinaryViews } from "./binary-views.ts";
 import { bitsOf, countZeros } from "./bits.ts";
 import { elementBytes, hasValidity, offsetBytes, parseFormat, Type, type TypeInfo } from "./format.ts";
@@ -54,7 +53,7 @@ export class ChunkWriter {
 
   #dictionary(field: StoredField, dictionary: Dictionary | undefined): readonly StoredArray[] {
     if (dictionary === undefined) throw new InvalidArgumentError("a column of the table is missing its dictionary");
-    return getOrInsertComputed(this.#dictionaries, dictionary.key, () =>
+    return this.#dictionaries.getOrInsertComputed(dictionary.key, () =>
       dictionary.chunks().map(chunk => this.store(field, chunk)),
     );
   }

@@ -1,5 +1,4 @@
 import { InvalidArgumentError } from "../base/errors.ts";
-import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { type Chunk, ChunkWriter } from "./chunk.ts";
 import { isView, parseFormat, Type } from "./format.ts";
 import { commonArgs, describe, type Library, type LibraryField, type LibraryType, TYPE_NAMES } from "./library.ts";
@@ -198,9 +197,9 @@ export class FlechetteLibrary implements Library {
   /** Attaches a dictionary to a batch lazily. flechette's own method decodes all values up front, which can throw. */
   #setDictionary(batch: Batch, field: StoredField, chunks: readonly StoredArray[], dictionaries: Dictionaries): void {
     const type = batch.type.dictionary!;
-    const columns = getOrInsertComputed(dictionaries, chunks, () => new Map());
+    const columns = dictionaries.getOrInsertComputed(chunks, () => new Map());
     const [first] = columns.values();
-    const dictionary = getOrInsertComputed(columns, type, () => {
+    const dictionary = columns.getOrInsertComputed(type, () => {
       const data = first?.data ?? chunks.map(chunk => this.#batch(type, field, chunk, dictionaries));
       return new this.#flechette.Column(data, type) as Column;
     });

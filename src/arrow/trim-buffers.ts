@@ -1,5 +1,4 @@
 import { LoneView } from "../codec/types/views.ts";
-import { getOrInsert } from "../runtime/values/maps.ts";
 import type { Elements, StoredArray, StoredBatch } from "./stored.ts";
 
 /** Unused bytes tolerated between the arrays in one buffer: this many, or the used bytes / PADDING_DIVISOR if more. */
@@ -18,7 +17,7 @@ export function trimBuffers(batches: readonly StoredBatch[]): void {
     for (const elements of buffers) {
       if (elements === null || elements.byteLength === 0) continue;
       const { buffer, byteOffset, byteLength } = elements;
-      const range = getOrInsert(byBuffer, buffer, { used: 0, start: byteOffset, end: 0 });
+      const range = byBuffer.getOrInsert(buffer, { used: 0, start: byteOffset, end: 0 });
       range.used += byteLength;
       range.start = Math.min(range.start, byteOffset);
       range.end = Math.max(range.end, byteOffset + byteLength);

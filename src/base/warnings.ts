@@ -29,8 +29,6 @@ export const WARNINGS = {
     "Under `bun --hot`, replaced code still held a lock that the new code wants. The lock was released, and its `held` is false.",
   PLASMID_MERGE_POSTPONED:
     "The store has no room to merge the changes of a collection. Reads are right, but slower until a later update merges them.",
-  PLASMID_NODE_HOOKS:
-    "With `plasmid-store/capture`, a bug of this version of Node.js can make a CommonJS module throw as it loads.",
   PLASMID_NOT_ADOPTED:
     "The store already existed, and keeps a limit, eviction policy or spill setting other than the one you passed. A call that exceeds the limit throws.",
   PLASMID_NOT_FOLLOWED:

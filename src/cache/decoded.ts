@@ -2,7 +2,6 @@ import { deepFreeze } from "../codec/registry/freeze.ts";
 import { recordForeignObjects } from "../codec/types/custom.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import type { SharedArrays } from "../object/shared-arrays.ts";
-import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import type { Entry } from "./entry.ts";
 import { Template } from "./template.ts";
 
@@ -76,7 +75,7 @@ export class DecodedEntries {
     if (bytes > this.#maxBytes) return entry;
     const decoded = { entry, template, arrays, ref, bytes, hasArrays: size.hasArrays, checked, isUsed: false };
     this.delete(prefix, key);
-    getOrInsertComputed(this.#spaces, prefix, () => new Map()).set(key, decoded);
+    this.#spaces.getOrInsertComputed(prefix, () => new Map()).set(key, decoded);
     this.#bytes += decoded.bytes;
     while (this.#bytes > this.#maxBytes) this.#evictOne();
     return entryOf(decoded);

@@ -1,6 +1,5 @@
 import { arrayOver } from "../native/views.ts";
 import { xxHash32, xxHash64 } from "../runtime/values/hash.ts";
-import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import type { SharedStructure } from "../store/shared/structures.ts";
 import { namesAlong, parseEntryName } from "./names.ts";
 
@@ -145,7 +144,7 @@ export class Invalidations {
     const { key, namespaces = [] } = parseEntryName(name) ?? {};
     if (this.#levels.size >= MAX_CACHED_LEVELS) this.#levels.clear();
     const start = namespaces.length === 0 ? "" : name.slice(0, name.length - key!.length);
-    return getOrInsertComputed(this.#levels, start, () => this.levelsOf(namespaces));
+    return this.#levels.getOrInsertComputed(start, () => this.levelsOf(namespaces));
   }
 
   /** Returns this table's position for the namespace that has `slot` in another table. */

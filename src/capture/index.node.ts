@@ -4,7 +4,6 @@ import { Module, type RegisterHooksOptions, registerHooks } from "node:module";
 import { extname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { PACKAGE_ROOT } from "../base/package-root.ts";
-import type { WarningCode } from "../base/warnings.ts";
 import { injectedHelpers } from "../codec/functions/factory.ts";
 import { sha256 } from "../runtime/values/hash.ts";
 import { TransformCache } from "./cache.ts";
@@ -20,20 +19,6 @@ function rewritten(text: string, path: string, skipsCommonJs = false): string {
     (require("./rewrite.ts") as typeof import("./rewrite.ts")).rewrite(text, path, null, skipsCommonJs) ?? "";
   const key = sha256(`${version}\n${extname(path)} ${skipsCommonJs}\n${text}`);
   return String(cache.memoize(key, () => Buffer.from(compute()))) || text;
-}
-
-/** With any load hook, these versions give imported CommonJS modules an incomplete `require`. */
-let mayBreakRequire = /^(24\.(\d\.|10\.|11\.0)|25\.0\.)/.test(process.versions.node);
-
-function warnOfRequire(path: string): void {
-  mayBreakRequire = false;
-  const text =
-    `With plasmid-store/capture, a bug of Node.js ${process.versions.node} can make imported CommonJS modules fail, such as ${path}: ` +
-    "they have no require.cache, and cannot require an ES module that has imports, as express does. " +
-    "Use Node.js 24.11.1, 25.1 or newer, or call capture() instead of using the preload.";
-  // `emitWarning` waits for the next tick, and the application may have failed by then.
-  const code: WarningCode = "PLASMID_NODE_HOOKS";
-  process.emit("warning", Object.assign(new Error(text), { name: "PlasmidWarning", code }));
 }
 
 // Globals serve both ES modules and CommonJS, and exist before any module of an import cycle runs.
@@ -54,11 +39,7 @@ const hooks: RegisterHooksOptions = {
   load(url, context, next) {
     const loaded = next(url, context);
     const { format, source } = loaded;
-    if (!url.startsWith("file:") || !source) return loaded;
-    // `require` passes no attributes.
-    if (mayBreakRequire && format?.startsWith("commonjs") && context.importAttributes)
-      warnOfRequire(fileURLToPath(url));
-    if (!format?.startsWith("module")) return loaded;
+    if (!url.startsWith("file:") || !source || !format?.startsWith("module")) return loaded;
     const text = typeof source === "string" ? source : new TextDecoder().decode(source);
     return { ...loaded, source: rewritten(text, fileURLToPath(url)) };
   },

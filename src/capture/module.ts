@@ -2,7 +2,6 @@ import type { Node, Parser, Program } from "acorn";
 import type { Scope, ScopeManager } from "eslint-scope";
 import { lexicalUses } from "../codec/functions/lexical.ts";
 import { childrenOf, parentsOf } from "../codec/functions/parser.ts";
-import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { stripTypes } from "./strip-types.ts";
 import { correctAssertedArrows } from "./syntax.ts";
 
@@ -55,7 +54,7 @@ export function parseModule(text: string, jsx: boolean): Module {
 const parsers = new Map<boolean, typeof Parser>();
 
 function parserFor(jsx: boolean): typeof Parser {
-  return getOrInsertComputed(parsers, jsx, () => {
+  return parsers.getOrInsertComputed(jsx, () => {
     const acorn = require("acorn") as typeof import("acorn");
     const { tsPlugin } = require("@sveltejs/acorn-typescript") as typeof import("@sveltejs/acorn-typescript");
     return acorn.Parser.extend(tsPlugin({ jsx: jsx ? {} : false }) as never);

@@ -6,7 +6,6 @@ import type { Identifier, Literal } from "acorn";
 import { attempt } from "../base/attempt.ts";
 import { resolveFrom } from "../runtime/process/process.ts";
 import { sha256 } from "../runtime/values/hash.ts";
-import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { TransformCache } from "./cache.ts";
 import { isShared } from "./closure.ts";
 import { parseModule } from "./module.ts";
@@ -21,7 +20,7 @@ const answers = new Map<string, boolean>();
 
 /** Whether a function can assign this export of an ES module. False if the module cannot be found or parsed. */
 export function isReassigned(specifier: string, name: string): boolean {
-  return getOrInsertComputed(answers, `${specifier}\0${name}`, () => {
+  return answers.getOrInsertComputed(`${specifier}\0${name}`, () => {
     const seen = new Set<string>();
     // A reader resolves the specifier from its working directory, which may differ from this one.
     return [process.cwd(), dirname(process.argv[1] ?? "")].some(directory => search(specifier, name, directory, seen));

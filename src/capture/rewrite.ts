@@ -3,7 +3,6 @@ import type { Variable } from "eslint-scope";
 import { attempt } from "../base/attempt.ts";
 import type { Edit } from "../codec/functions/edits.ts";
 import type { Range } from "../codec/functions/lexical.ts";
-import { getOrInsert } from "../runtime/values/maps.ts";
 import { type Cell, cellsOf, isExported, startOf } from "./cells.ts";
 import { type Closure, closuresOf, isClass, isShared } from "./closure.ts";
 import { hasModuleSyntax, isModule, type Module, parseModule } from "./module.ts";
@@ -155,9 +154,9 @@ class Rewriter {
     const object = this.module.parents.get(property) as ObjectExpression;
     const key = this.module.text.slice(property.key.start, property.key.end);
     if ((key === "__proto__" && !property.computed) || object.type !== "ObjectExpression") return;
-    const methods = getOrInsert(this.methods, object, { table: new Map(), computed: [] });
+    const methods = this.methods.getOrInsert(object, { table: new Map(), computed: [] });
     if (property.computed) methods.computed.push(closure);
-    else getOrInsert(methods.table, key, []).push(closure);
+    else methods.table.getOrInsert(key, []).push(closure);
   }
 
   private addExpression(closure: Closure, parent: Node): void {

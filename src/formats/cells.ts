@@ -9,7 +9,6 @@ import { hasBit } from "../arrow/bits.ts";
 import { Type, type TypeInfo } from "../arrow/format.ts";
 import { partitionPoint } from "../base/arrays/binary-search.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
-import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { dateOf, decimalOf, durationOf, intervalOf, Scalar, timeOf, timestampOf } from "./scalars.ts";
 
 export type Cell = null | boolean | number | bigint | string | Uint8Array | Scalar | Group;
@@ -163,7 +162,7 @@ function valueReader(batch: Batch, dictionaries: Dictionaries): Reader {
       return i => children[1]!(partitionPoint(ends.length, run => ends.values[run]! > i));
     }
     case Type.Dictionary: {
-      const read = getOrInsertComputed(dictionaries, batch.dictionary, column => columnReader(column, dictionaries));
+      const read = dictionaries.getOrInsertComputed(batch.dictionary, column => columnReader(column, dictionaries));
       return i => read(Number(values[i]));
     }
     default:

@@ -5,7 +5,6 @@ import { isPlainObject } from "../base/arguments.ts";
 import { countLineBreaks, decodeTextStream, EncodingError, encodingNamed } from "../base/text/text-file.ts";
 import { SharedList, SharedMap, SharedSet } from "../collections/index.ts";
 import { Builder } from "../collections/write/builder.ts";
-import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { loadArrow, openArrow } from "./arrow.ts";
 import { type Cell, Group, rowsOf, uniqueNames } from "./cells.ts";
 import { type Input, readAll } from "./chunks.ts";
@@ -319,7 +318,7 @@ function* tableRecords(table: Table, onRow: (bytes: number) => void): Generator<
     if (!(cell instanceof Group)) return typeof cell === "string" ? cell : new Uint8Array(cell);
     if (cell.names === undefined) return Array.from({ length: cell.length }, (_, i) => convert(cell.at(i)));
     const record = {};
-    getOrInsertComputed(namesOf, cell.names, uniqueNames).forEach((name, i) => {
+    namesOf.getOrInsertComputed(cell.names, uniqueNames).forEach((name, i) => {
       setOwn(record, name, convert(cell.at(i)));
     });
     return record;

@@ -2,7 +2,6 @@ import { shortName } from "../codec/automatic/name.ts";
 import { OpaqueValue } from "../codec/index.ts";
 import { SharedList, SharedMap, SharedSet } from "../collections/index.ts";
 import { addAncestor, nameOf, namesOf, standInOf, textOf } from "../collections/json.ts";
-import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { isOrdinaryArray } from "../runtime/values/object-size.ts";
 import { Tensor } from "../tensor/index.ts";
 import { isTable } from "./arrow.ts";
@@ -217,7 +216,7 @@ class Writer {
     if (cell instanceof Scalar) return cell.json ?? failInvalidText();
     if (cell instanceof Uint8Array) return this.#elements(cell);
     if (!(cell instanceof Group)) return JSON.stringify(cell);
-    const keys = cell.names && getOrInsertComputed(this.#uniqueNames, cell.names, uniqueNames);
+    const keys = cell.names && this.#uniqueNames.getOrInsertComputed(cell.names, uniqueNames);
     return this.#container(cell.length, i => this.#cell(cell.at(i)), keys);
   }
 

@@ -2,7 +2,6 @@
 
 import type { OpaqueValue } from "../codec/index.ts";
 import { EXT_INSTANCE } from "../codec/wire/constants.ts";
-import { toHex } from "../runtime/values/hex.ts";
 import type { Tensor } from "../tensor/index.ts";
 import { type Cell, Group } from "./cells.ts";
 import { Scalar } from "./scalars.ts";
@@ -22,7 +21,7 @@ function isUnambiguous(text: string): boolean {
 function quotedText(cell: Cell, room: number): string {
   if (typeof cell === "string") return JSON.stringify(cell.slice(0, Math.max(0, room)));
   if (cell instanceof Scalar) return cell.text;
-  if (cell instanceof Uint8Array) return `0x${toHex(cell.subarray(0, Math.max(0, room)))}`;
+  if (cell instanceof Uint8Array) return `0x${cell.subarray(0, Math.max(0, room)).toHex()}`;
   if (!(cell instanceof Group)) return primitiveText(cell);
   const { length, names } = cell;
   let text = names === undefined ? "[" : "{";

@@ -1,7 +1,6 @@
 // How the refs of an object relate to the values of its parts. `store/read/part-reader.ts` and
 // `store/write/part-writer.ts` read and write the parts.
 
-import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import type { EncodedValue } from "./item.ts";
 import type { ObjectRef } from "./ref.ts";
 
@@ -36,7 +35,7 @@ export function lastingLocationOf(value: object): ObjectRef | undefined {
 /** Records that an object has this value. `location` must have no handle. */
 export function addLocation(value: object, location: ObjectRef, isRevocable = false): void {
   if (isRevocable) revocable.add(value);
-  const list = getOrInsertComputed(locations, value, () => []);
+  const list = locations.getOrInsertComputed(value, () => []);
   if (list.unshift(location) > MAX_LOCATIONS) list.pop();
 }
 
@@ -44,7 +43,7 @@ export function addLocation(value: object, location: ObjectRef, isRevocable = fa
 export function shareLocations(copy: object, original: object): void {
   locations.set(
     copy,
-    getOrInsertComputed(locations, original, () => []),
+    locations.getOrInsertComputed(original, () => []),
   );
 }
 

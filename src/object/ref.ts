@@ -6,7 +6,6 @@ import { BORROW_REFERENCE, RETAIN_REFERENCE } from "../codec/wire/constants.ts";
 import { DEAD_ID_WORD } from "../native/code.ts";
 import { type PinName, REF_WORDS, type RefId } from "../native/ref-id.ts";
 import { isOfClass, markClass } from "../runtime/modules/hot-reload.ts";
-import { fromHex, toHex } from "../runtime/values/hex.ts";
 
 /** The functions of a store that its refs call. */
 export interface RefHome {
@@ -360,12 +359,12 @@ export function idText({ a, b, c, d }: RefId): string {
   idWords.setInt32(4, b);
   idWords.setInt32(8, c);
   idWords.setInt32(12, d);
-  return toHex(idBytes);
+  return idBytes.toHex();
 }
 
 /** The reverse of `idText`. The ref retains nothing, and has slot 0, so lookups go by the id alone. */
 export function refOfId(text: string): ObjectRef {
-  idBytes.set(fromHex(text));
+  idBytes.set(Uint8Array.fromHex(text));
   const word = (index: number) => idWords.getInt32(4 * index);
   return new ObjectRef(0, word(0), word(1), word(2), word(3), null, null);
 }

@@ -9,7 +9,6 @@ import { BareRef } from "../object/bare-ref.ts";
 import { releaseLeases } from "../object/lease-rows.ts";
 import { isRef, ObjectRef, type Origin, parsedOriginOf, type RefHome, refAt, weakCopyOf } from "../object/ref.ts";
 import { isOfOtherCopy } from "../runtime/modules/hot-reload.ts";
-import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { checkObjectName } from "./name.ts";
 import { Origins } from "./remote/origins.ts";
 import { RemoteRows, remoteRef } from "./remote/remote-refs.ts";
@@ -255,5 +254,5 @@ export class Refs {
 const twins = new WeakMap<ObjectRef, ObjectRef>();
 
 function twinOf(ref: ObjectRef): ObjectRef {
-  return getOrInsertComputed(twins, ref, () => ObjectRef.parse(String(ref)));
+  return twins.getOrInsertComputed(ref, () => ObjectRef.parse(String(ref)));
 }

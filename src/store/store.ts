@@ -10,7 +10,6 @@ import { Segment } from "../native/segment.ts";
 import type { CodecMode } from "../object/codec-settings.ts";
 import { localText, ObjectRef } from "../object/ref.ts";
 import { hotReloads, markClass } from "../runtime/modules/hot-reload.ts";
-import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { CallSites, callerOf } from "./admin/call-sites.ts";
 import { resizeStore, type TrimOptions, trimHeap } from "./admin/capacity.ts";
 import { directoryOf, listStores } from "./admin/directory.ts";
@@ -525,7 +524,7 @@ export class Store implements Disposable {
   }
 
   get #following(): Following {
-    return getOrInsertComputed(followed, this, () => {
+    return followed.getOrInsertComputed(this, () => {
       const { Following } = require("./follow/following.ts") as typeof import("./follow/following.ts");
       return new Following(this.#internals, this);
     });

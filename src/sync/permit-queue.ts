@@ -3,7 +3,6 @@ import { isThisProcess, pidLabel } from "../base/system/process-id.ts";
 import { idText } from "../object/ref.ts";
 import { coalesced, now } from "../runtime/time/clock.ts";
 import { startStopwatch } from "../runtime/time/fake-time.ts";
-import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { structuresOf } from "../store/access.ts";
 import { type Claim, type ClaimRequest, Claims, claimBytes } from "../store/shared/claims.ts";
 import type { SharedStructures, StructureKind } from "../store/shared/structures.ts";
@@ -69,7 +68,7 @@ export class PermitQueue {
 
   /** @throws BadNameError, StoreFullError, TableFullError. */
   static of(store: Store, kind: PermitKind, name: string): PermitQueue {
-    const queues = getOrInsertComputed(open, store, () => ({ byName: new Map(), limit: MIN_OPEN_QUEUES }));
+    const queues = open.getOrInsertComputed(store, () => ({ byName: new Map(), limit: MIN_OPEN_QUEUES }));
     return queues.byName.get(kind + name) ?? PermitQueue.#add(queues, new PermitQueue(store, kind, name));
   }
 

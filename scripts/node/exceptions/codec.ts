@@ -47,7 +47,7 @@ export const TESTS: ExceptedTests = {
   "spec/codec/types/errors.spec.ts": [["it needs Bun's class ResolveMessage", "unless `plainErrors` is false"]],
   "spec/codec/memory.spec.ts": [
     ["V8 keeps the size that a WeakMap had between two collections, which exceeds the margin", "memory/functions.ts"],
-    ["it has a Temporal string that Node.js 26 rejects, and Node.js 24 has no Temporal", "memory/types.ts"],
+    ["it has a Temporal string that Node.js rejects", "memory/types.ts"],
   ],
   "spec/codec/types/structured-clone.spec.ts": [
     [
@@ -64,13 +64,4 @@ export const TESTS: ExceptedTests = {
     ["Jest's toEqual compares iterables in their order, as documented", "however they were built"],
   ],
   "spec/collections/processes.spec.ts": [["it runs a bundle made for Bun", "also from a bundle"]],
-};
-
-/** Further exceptions for Node.js 24. */
-export const TESTS_ON_OLDEST: ExceptedTests = {
-  "spec/codec/wire/fuzz.spec.ts": [["no Temporal", "contains EXT_TEMPORAL"]],
-  "spec/codec/types/structured-clone.spec.ts": [["no Temporal", "a Temporal "]],
-  "spec/codec/vectors.spec.ts": [
-    ["no Temporal", "all samples twice is among", "strings between parsed parts is among"],
-  ],
 };

@@ -1,5 +1,4 @@
 import type { ExceptedFiles, ExceptedTests } from "../../test/exceptions.ts";
-import { OLDEST_NODE } from "../install.ts";
 import * as codec from "./codec.ts";
 import * as store from "./store.ts";
 import * as tasks from "./tasks.ts";
@@ -9,6 +8,4 @@ export const DIRECTORIES: readonly string[] = [...codec.DIRECTORIES, ...store.DI
 
 export const FILES: ExceptedFiles = { ...codec.FILES, ...store.FILES, ...tasks.FILES };
 
-export function testsFor(version: string): ExceptedTests[] {
-  return [codec.TESTS, store.TESTS, tasks.TESTS, version === OLDEST_NODE ? codec.TESTS_ON_OLDEST : {}];
-}
+export const TESTS: readonly ExceptedTests[] = [codec.TESTS, store.TESTS, tasks.TESTS];

@@ -7,7 +7,6 @@ import { createRequire, registerHooks } from "node:module";
 import { join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { installBunGlobals } from "./bun-globals.ts";
-import { installNewMethods } from "./new-methods.ts";
 import { transform } from "./transform.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
@@ -53,4 +52,3 @@ registerHooks({
 });
 
 installBunGlobals();
-installNewMethods();

@@ -37,7 +37,7 @@ function uncached(text: string): string {
 }
 
 function stripTypes(text: string): string {
-  // Node.js 24 lacks `accessor`, which only an older target replaces.
+  // Node.js lacks `accessor`, which only an older target replaces.
   const target = /^\s+accessor \w/m.test(text) ? "ES2024" : "ESNext";
   // Specs count warnings, and this function is experimental.
   const { emitWarning } = process;

@@ -195,7 +195,7 @@ registerSerializer(Kept, {
 if (!ON_BUN)
   describe("on Node.js", () => {
     type Model = { version: number; weights: Tensor<Uint8Array> };
-    // On Node.js 26, a young collection releases no buffers while V8 is marking, which new large arrays would start.
+    // On Node.js, a young collection releases no buffers while V8 is marking, which new large arrays would start.
     const bytes = new Uint8Array(20 * MIB);
     const model = (version: number) => ({ version, weights: new Tensor(bytes.fill(version), [20, MIB]) });
     beforeEach(() => Bun.gc(true));

@@ -1,6 +1,5 @@
 import { partitionPoint } from "../../base/arrays/binary-search.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import { MAX_INLINE_BYTES, VIEW_BYTES } from "../binary-views.ts";
 import { hasBit } from "../bits.ts";
 import {
@@ -61,7 +60,7 @@ export class ArrayBuilder {
     this.#storage.spend();
     this.#root.append(array, i, i + 1);
     const { size } = this.#indexes;
-    const index = getOrInsert(this.#indexes, this.#root.isValid(array, i) ? this.#storage.pending() : null, size);
+    const index = this.#indexes.getOrInsert(this.#root.isValid(array, i) ? this.#storage.pending() : null, size);
     if (index === size) this.#storage.commit();
     else this.#storage.rollBack();
     return index;

@@ -1,6 +1,5 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import { deepEquals } from "../../runtime/values/values.ts";
 import { bufferCount, hasValidity, isView, parseFormat, Type } from "../format.ts";
 import { emptyArray, type StoredArray, type StoredBatch, type StoredField, type StoredSchema } from "../stored.ts";
@@ -69,7 +68,7 @@ export class IpcReader {
     }
     const valueFields = new Map<bigint, StoredField>();
     for (const [{ dictionary }, id] of this.#ids) {
-      check(layoutOf(getOrInsert(valueFields, id, dictionary!)) === layoutOf(dictionary!));
+      check(layoutOf(valueFields.getOrInsert(id, dictionary!)) === layoutOf(dictionary!));
       this.#dictionaries.set(id, []);
     }
     const batches: StoredBatch[] = [];

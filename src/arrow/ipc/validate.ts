@@ -1,5 +1,4 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { MAX_INLINE_BYTES, VIEW_BYTES } from "../binary-views.ts";
 import { countZeros } from "../bits.ts";
 import { elementBytes, hasOffsets, isBinary, isListView, isView, offsetBytes, parseFormat, Type } from "../format.ts";
@@ -30,7 +29,7 @@ export function validateRows({ fields }: StoredSchema, batches: readonly StoredB
     for (const [i, child] of children?.entries() ?? []) visit(field.children![i]!, child, column, isExactBelow);
     const total =
       dictionary &&
-      getOrInsertComputed(dictionaryLengths, dictionary, chunks => {
+      dictionaryLengths.getOrInsertComputed(dictionary, chunks => {
         for (const chunk of chunks) visit(field.dictionary!, chunk, column);
         return chunks.reduce((sum, { length }) => sum + length, 0);
       });

@@ -1,4 +1,3 @@
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import { isView, parseFormat } from "../format.ts";
 import { emptyArray, type StoredArray, type StoredBatch, type StoredField, type StoredSchema } from "../stored.ts";
 import { buildFlatBuffer, type Fields } from "./flatbuffers.ts";
@@ -48,7 +47,7 @@ class Writer {
   message(kind: number, header: Fields, body: readonly ArrayBufferView[]): void {
     const bodyLength = body.reduce((sum, { byteLength }) => sum + byteLength + padding(byteLength), 0);
     const metadata = buildFlatBuffer([Version.V5, kind, { table: header }, bodyLength]);
-    getOrInsert(this.#blocks, kind, []).push(this.#length, 8 + metadata.length, bodyLength);
+    this.#blocks.getOrInsert(kind, []).push(this.#length, 8 + metadata.length, bodyLength);
     this.add(Int32Array.of(CONTINUATION, metadata.length));
     this.add(metadata);
     for (const buffer of body) {

@@ -1,5 +1,4 @@
 import { MAX_TIMER_MS, startUserTimeout } from "../../runtime/time/clock.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 
 /** The timeout and signal that make `race` stop waiting. Their handlers return a substitute result, or throw. */
 export interface RaceOptions<Fallback> {
@@ -72,7 +71,7 @@ const subscribers = new WeakMap<AbortSignal, Subscribers>();
  * listener, because adding or removing a listener takes time linear in their number.
  */
 export function whenAborted(signal: AbortSignal, onAbort: () => void): () => void {
-  const { callbacks, listener } = getOrInsertComputed(subscribers, signal, newSubscribers);
+  const { callbacks, listener } = subscribers.getOrInsertComputed(signal, newSubscribers);
   if (callbacks.size === 0) signal.addEventListener("abort", listener, { once: true });
   callbacks.add(onAbort);
   return () => {

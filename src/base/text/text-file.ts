@@ -1,4 +1,3 @@
-import { toHex } from "../../runtime/values/hex.ts";
 import { partitionPoint } from "../arrays/binary-search.ts";
 import { attempt } from "../attempt.ts";
 
@@ -107,7 +106,7 @@ function lastSequence(bytes: Uint8Array): Uint8Array {
 
 function fileDecoder(head: Uint8Array, declared?: Encoding): Decoder {
   // The mark of UTF-32LE starts with that of UTF-16LE, so its text would be stored with NULs.
-  if (/^(?:fffe0000|0000feff)/.test(toHex(head.subarray(0, 4))))
+  if (/^(?:fffe0000|0000feff)/.test(head.subarray(0, 4).toHex()))
     throw new TypeError("it is in UTF-32: save it as UTF-8");
   return decoderOf(encodingOf(head, declared), { fatal: true });
 }
@@ -123,7 +122,7 @@ function invalidText(
     attempt(() => decoderOf(encoding, { fatal: true, ignoreBOM: true }).decode(bytes.subarray(0, end), STREAM));
   const valid = textUpTo(partitionPoint(bytes.length, at => textUpTo(at + 1) === undefined)) ?? "";
   const line = firstLine + countLineBreaks((before + valid).replaceAll("\r\n", "\n"));
-  const byte = encoding === "utf-8" ? toHex(bytes.subarray(Buffer.byteLength(valid)).subarray(0, 1)) : "";
+  const byte = encoding === "utf-8" ? bytes.subarray(Buffer.byteLength(valid)).subarray(0, 1).toHex() : "";
   const what = byte === "" ? "an invalid byte" : `the byte 0x${byte.toUpperCase()}`;
   return new EncodingError(`it is not in ${encoding.toUpperCase()}: save it as UTF-8 (line ${line} has ${what})`);
 }

@@ -10,7 +10,6 @@ import { elementStep, entryStep, memberStep } from "../../codec/wire/path.ts";
 import { SharedMap } from "../../collections/index.ts";
 import { describeCollection, isCollection } from "../../formats/collections.ts";
 import { explainFormat, reasonOf } from "../../formats/file-formats.ts";
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import { ByteReader } from "../../snapshot/format/bytes.ts";
 import { command, count, Failure } from "../shared/command.ts";
 import { decodeObject, mentionsModule } from "../shared/decode.ts";
@@ -116,7 +115,7 @@ function summarizeCollections(root: unknown, depth: number, items: number): Coll
       summaries.push({ path, ...describeCollection(value), first: lines.take(items).toArray() });
     } else if (level < depth) {
       for (const [step, child] of childrenOf(value).take(items))
-        getOrInsert(found, child, { path: path + step, level: level + 1 });
+        found.getOrInsert(child, { path: path + step, level: level + 1 });
     }
   }
   return summaries;

@@ -6,7 +6,6 @@ import { isModuleNamespaceObject } from "node:util/types";
 import { attempt } from "../../base/attempt.ts";
 import { keyOf, stateOf } from "../../runtime/modules/loaded-modules.ts";
 import { type Loader, mainFile, resolveFrom } from "../../runtime/process/process.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { LoadedModule, mainScript, modules } from "./modules.ts";
 import { isEntry, type Package, splitSpecifier, withoutExtension } from "./packages.ts";
 import { reader } from "./reader.ts";
@@ -31,7 +30,7 @@ const imports = new WeakMap<LoadedModule, readonly Import[]>();
 
 /** Neither runtime says which module has imported which, so this reads the source. */
 function importsOf(module: LoadedModule): readonly Import[] {
-  return getOrInsertComputed(imports, module, () => {
+  return imports.getOrInsertComputed(module, () => {
     // In CommonJS, a loader such as tsx has turned the declarations into calls.
     const declared = isEsModule(module) ? "import" : "require";
     return [...module.text().matchAll(IMPORT)].map(([, imported, required, specifier]): Import => {

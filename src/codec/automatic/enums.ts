@@ -1,4 +1,3 @@
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { constructorOf } from "../classes/unsupported-reasons.ts";
 import { constantOf } from "./constants.ts";
 import { search } from "./load.ts";
@@ -9,7 +8,7 @@ const hasSiblings = new WeakMap<object, boolean>();
 /** Whether a constant's class has others, like an enum. Those that a module exports count only with `usesExports`. */
 export function isOneOfSeveral(constant: object, usesExports: boolean): boolean {
   if (constantOf(constant)?.isEnumMember) return true;
-  return getOrInsertComputed(hasSiblings, constant, () => {
+  return hasSiblings.getOrInsertComputed(constant, () => {
     // The members of an enum may each have their own subclass.
     for (let at: unknown = constructorOf(constant); typeof at === "function"; at = Object.getPrototypeOf(at)) {
       const members = new Set(keysOf(at).map(key => memberOf(at, key)));

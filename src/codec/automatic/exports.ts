@@ -3,7 +3,6 @@
 
 import { isModuleNamespaceObject, isProxy } from "node:util/types";
 import { currentExports } from "../../runtime/modules/loaded-modules.ts";
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import { declares, IDENTIFIER, isCapitalized, keysOf, memberOf } from "./members.ts";
@@ -196,12 +195,12 @@ function add(value: object, key: string, site: Site): void {
   }
   if (typeof value === "function") {
     const prototype = memberOf(value, "prototype");
-    if (isObject(prototype)) getOrInsert(functions, prototype, []).push(value as Callable);
+    if (isObject(prototype)) functions.getOrInsert(prototype, []).push(value as Callable);
   } else {
     if (!isInstance(value)) return;
     // Any other exported object is likely to be modified, so a reader needs its own copy.
     if (!isCapitalized(key) && !Object.isFrozen(value)) return;
-    getOrInsert(constants, Object.getPrototypeOf(value) as object, []).push(value);
+    constants.getOrInsert(Object.getPrototypeOf(value) as object, []).push(value);
   }
   sites.set(value, [site]);
 }

@@ -4,7 +4,6 @@ import { realpathSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { attempt } from "../../base/attempt.ts";
 import { mainFile, resolveFrom } from "../../runtime/process/process.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { Name } from "../classes/callable.ts";
 import { requireModule } from "../classes/module-name.ts";
 import type { Importer, ReaderOptions } from "../classes/resolver.ts";
@@ -65,7 +64,7 @@ function isFinal(found: Found | undefined): boolean {
 
 function importOnce(name: Name, loaded: Found | undefined, options: ReaderOptions): Found | undefined {
   let found = loaded;
-  const tried = getOrInsertComputed(exhausted, options, () => new Set());
+  const tried = exhausted.getOrInsertComputed(options, () => new Set());
   const key = `${reader.file} ${formatName(name)}`;
   if (!tried.has(key)) {
     const load = () => trackCopies(options.importer, () => importName(name, options));

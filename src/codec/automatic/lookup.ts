@@ -4,7 +4,6 @@ import { sep } from "node:path";
 import { isModuleNamespaceObject } from "node:util/types";
 import { warnOnce } from "../../base/warnings.ts";
 import { currentExports } from "../../runtime/modules/loaded-modules.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { Name } from "../classes/callable.ts";
 import { globalClass, isEngineClass } from "../classes/intrinsics.ts";
 import { type Entry, formatsOf, isAwaited, isLoaded, unloadedBuild } from "./builds.ts";
@@ -48,14 +47,14 @@ export function forgetLookups(): void {
 
 /** Returns undefined if no loaded module has the name. @throws if two files of applications have it */
 export function lookUp(name: Name, isOptional: boolean): Found | undefined {
-  const cache = getOrInsertComputed(caches, reader.file, newMap);
+  const cache = caches.getOrInsertComputed(reader.file, newMap);
   const known = cache.get(name.module!)?.get(name.name);
   if (known !== undefined && isCurrent(known)) return known;
   listModules(isOptional);
   const found = search(name);
   if (found === undefined) return void warnIfUnlisted();
   if (cache.size >= MAX_CACHED_MODULES) cache.clear();
-  getOrInsertComputed(cache, name.module!, newMap).set(name.name, found);
+  cache.getOrInsertComputed(name.module!, newMap).set(name.name, found);
   return found;
 }
 

@@ -14,7 +14,6 @@ import {
   stateOf,
 } from "../../runtime/modules/loaded-modules.ts";
 import { mainFile, uptimeMs } from "../../runtime/process/process.ts";
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import {
   installedAt,
   type Package,
@@ -129,7 +128,7 @@ export function modulesWith(specifier: string): { module: LoadedModule; rank: nu
 
 /** Returns the listed modules of all packages with this name. */
 export function modulesOf(name: string): readonly LoadedModule[] {
-  for (const module of modules.slice(groupedCount)) getOrInsert(byPackage, module.packageName, []).push(module);
+  for (const module of modules.slice(groupedCount)) byPackage.getOrInsert(module.packageName, []).push(module);
   groupedCount = modules.length;
   return byPackage.get(name) ?? [];
 }

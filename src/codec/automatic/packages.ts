@@ -3,7 +3,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, posix, relative, sep } from "node:path";
 import { attempt } from "../../base/attempt.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 
 interface Manifest {
   readonly name?: unknown;
@@ -75,9 +74,9 @@ function manifestIn(directory: string): Manifest | undefined {
 
 /** Returns the package that the files of a directory belong to. */
 export function packageAt(directory: string): Package {
-  return getOrInsertComputed(byDirectory, directory, () => {
+  return byDirectory.getOrInsertComputed(directory, () => {
     const [root, installedAs] = locate(directory);
-    return getOrInsertComputed(byDirectory, join(root, "package.json"), () => readPackage(root, installedAs));
+    return byDirectory.getOrInsertComputed(join(root, "package.json"), () => readPackage(root, installedAs));
   });
 }
 

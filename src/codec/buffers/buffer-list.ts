@@ -1,5 +1,4 @@
 import { wrongType } from "../../base/arguments.ts";
-import { getOrInsert, getOrInsertComputed } from "../../runtime/values/maps.ts";
 
 /** Indexes a `buffers` list that several messages share, so that a later message can reuse earlier entries. */
 export class BufferList {
@@ -12,7 +11,7 @@ export class BufferList {
 
   /** Returns the cached index for a list, updated with the entries appended since the last call. */
   static of(buffers: readonly Uint8Array[]): BufferList {
-    const list = getOrInsertComputed(lists, buffers, () => new BufferList(buffers));
+    const list = lists.getOrInsertComputed(buffers, () => new BufferList(buffers));
     list.update();
     return list;
   }
@@ -26,8 +25,8 @@ export class BufferList {
     for (; this.length < buffers.length; this.length++) {
       const bytes = buffers[this.length]!;
       if (bytes?.buffer === undefined) throw wrongType(`buffers[${this.length}]`, bytes, "a list of Uint8Arrays");
-      const pieces = getOrInsertComputed(this.indexes, bytes.buffer, () => new Map());
-      getOrInsert(pieces, rangeKey(bytes), this.length);
+      const pieces = this.indexes.getOrInsertComputed(bytes.buffer, () => new Map());
+      pieces.getOrInsert(rangeKey(bytes), this.length);
     }
   }
 

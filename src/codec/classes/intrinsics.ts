@@ -1,5 +1,4 @@
 import { isNative } from "../../runtime/values/is-native.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { withStackLimit } from "../wire/errors.ts";
 
 // Built-in classes, getters and methods, captured at load time. They read internal slots, so own properties, subclasses
@@ -71,7 +70,7 @@ const inherits = Object.prototype.isPrototypeOf;
 
 /** Whether `value` comes from a polyfill that does not extend the built-in class, and so lacks its internal slots. */
 export function isPolyfill(engine: NamedClass, value: object): boolean {
-  const isEngine = getOrInsertComputed(checked, engine, type => isEngineClass(type, type.name));
+  const isEngine = checked.getOrInsertComputed(engine, type => isEngineClass(type, type.name));
   return !isEngine || !inherits.call(engine.prototype, value);
 }
 

@@ -1,7 +1,6 @@
 import * as types from "node:util/types";
 import { attempt } from "../../base/attempt.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { Callable } from "./callable.ts";
 import { engineClassName, isDirentClass } from "./engine-classes.ts";
 import { adoptedClass, hasNamesake, nameOf, registeredClass } from "./names.ts";
@@ -110,7 +109,7 @@ export function objectReason(
 export function nativeAncestor(value: object): string | null {
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (prototype === null) return null;
-  return getOrInsertComputed(ancestors, prototype, findNativeAncestor);
+  return ancestors.getOrInsertComputed(prototype, findNativeAncestor);
 }
 
 /** In Node.js, `process.env` has an empty prototype of its own. */

@@ -1,5 +1,4 @@
 import { isNative } from "../../runtime/values/is-native.ts";
-import { getOrInsert, getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { Callable } from "../classes/callable.ts";
 import { nameOf } from "../classes/names.ts";
 import { constructorOf } from "../classes/unsupported-reasons.ts";
@@ -58,7 +57,7 @@ function partOf(fn: Function, hasCode: boolean): Part | undefined {
   if (unsupportedCode(fn) !== null) return undefined;
   // A module's exports are sent only inside a function, so their reader has the `code` option.
   if (environment !== null && captures) return hasCode || environment.find("$plasmidExport") ? fn : undefined;
-  return getOrInsert(textParts, source, [preparedText(source, String), traitsOf(fn)]);
+  return textParts.getOrInsert(source, [preparedText(source, String), traitsOf(fn)]);
 }
 
 /** Replaces a decoded object's properties with accessors, and returns their keys. Throws if the list is malformed. */
@@ -67,7 +66,7 @@ export function defineAccessors(object: object, accessors: readonly Accessor[], 
   for (const [key, ...parts] of accessors) {
     const [get, set] = parts.map(part =>
       Array.isArray(part)
-        ? getOrInsertComputed(builtParts, part, () =>
+        ? builtParts.getOrInsertComputed(part, () =>
             decoder.create(functionType, [part[0], part[1], null, null], -1, decoder.p),
           )
         : (part ?? undefined),

@@ -1,6 +1,5 @@
 import { attempt } from "../../base/attempt.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import { capturableExports, requireModule } from "../classes/module-name.ts";
 
@@ -98,7 +97,7 @@ const defaults = new WeakMap<object, string>();
  */
 export function nameOfDefault(value: object, module: string): string {
   // A module that cannot be imported here may still resolve in the decoding process.
-  return getOrInsertComputed(defaults, value, () => (attempt(() => importNow(module)) === value ? "" : "default"));
+  return defaults.getOrInsertComputed(value, () => (attempt(() => importNow(module)) === value ? "" : "default"));
 }
 
 function importNow(module: string): unknown {

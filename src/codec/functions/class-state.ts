@@ -1,7 +1,6 @@
 import { isPlainObject } from "../../base/arguments.ts";
 import { attempt } from "../../base/attempt.ts";
 import { wyhash } from "../../runtime/values/hash.ts";
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import { nameOf } from "../classes/names.ts";
@@ -42,8 +41,8 @@ export function stateOf(type: Function): number {
       else if (typeof value === "function") {
         const name = nameOf(value as Callable) ?? (isEncodedByName(value) ? builtinName(value) : null);
         const code = name ?? (restoredSource(value).isClass ? classId(value) : restoredSource(value).text);
-        parts.push(key, code, name ?? getOrInsert(numbers, value, numbers.size));
-      } else if (isObject(value)) parts.push(key, getOrInsert(numbers, value, numbers.size));
+        parts.push(key, code, name ?? numbers.getOrInsert(value, numbers.size));
+      } else if (isObject(value)) parts.push(key, numbers.getOrInsert(value, numbers.size));
       else {
         parts.push(key, typeof value, String(value), Object.is(value, -0));
         hasData ||= !key.endsWith(" name");

@@ -1,5 +1,4 @@
 import * as types from "node:util/types";
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
@@ -114,7 +113,7 @@ const exportsByNamespace = new WeakMap<object, object>();
 
 /** Returns an object with the current exports of an application module. Shared ones are getters for their boxes. */
 function exportsOf(namespace: object, shared: readonly [string, object][]): object {
-  const exports = getOrInsert(exportsByNamespace, namespace, Object.create(null));
+  const exports = exportsByNamespace.getOrInsert(namespace, Object.create(null));
   for (const [name, value] of Object.entries(namespace)) Reflect.set(exports, name, value);
   for (const [name, cell] of shared) {
     const $plasmidExport = boxOf(cell, Reflect.get(namespace, name));

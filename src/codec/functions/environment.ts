@@ -1,4 +1,3 @@
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import { type CompiledScope, compile, nestedScope } from "./factory.ts";
 import { LINK, unlinkedImports } from "./live-imports.ts";
@@ -107,7 +106,7 @@ const environments = new WeakMap<Captures, Environment>();
 
 /** Returns the cached Environment for a captures thunk. */
 export function environmentOf(captures: Captures): Environment {
-  return getOrInsertComputed(environments, captures, () => {
+  return environments.getOrInsertComputed(captures, () => {
     const outer = outers.get(captures);
     return new Environment(captures, outer === undefined ? null : environmentOf(outer));
   });

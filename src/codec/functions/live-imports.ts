@@ -3,7 +3,6 @@
 // same in both cases: each such variable has a link, a second variable that holds `[module, export]` or null.
 
 import { isBuiltin } from "node:module";
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import { isOwnModule } from "../classes/module-name.ts";
 import type { EncodeContext, MessageState } from "../context.ts";
 import { exported, Imported } from "./runtime.ts";
@@ -65,6 +64,6 @@ class NamedModules implements MessageState {
   }
 
   has(module: string): boolean {
-    return getOrInsert(this.isNamed, module, false);
+    return this.isNamed.getOrInsert(module, false);
   }
 }

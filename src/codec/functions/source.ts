@@ -1,6 +1,5 @@
 import type { Expression, Function as FunctionNode, ObjectExpression, Property } from "acorn";
 import type { Scope } from "eslint-scope";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { analyseClass, type ClassFindings, withSlots } from "./class-analysis.ts";
 import { applyEdits, type Edit } from "./edits.ts";
 import { freeNames, IMPORT_META, lengthOf, lexicalUses, type Range } from "./lexical.ts";
@@ -25,7 +24,7 @@ const MAX_CACHED_SOURCES = 2000;
 
 /** Analyzes a non-native function. Results are cached by function and by source text. */
 export function sourceOf(fn: Function): Source {
-  return getOrInsertComputed(sourceByFunction, fn, sourceOfText);
+  return sourceByFunction.getOrInsertComputed(fn, sourceOfText);
 }
 
 function sourceOfText(fn: Function): Source {
@@ -52,9 +51,7 @@ const callerOf = Object.getOwnPropertyDescriptor(Function.prototype, "caller")?.
  */
 function isSloppy(fn: Function): boolean {
   try {
-    // In Node.js 24, `caller` is an own property of sloppy-mode functions.
-    const own = Object.getOwnPropertyDescriptor(fn, "caller");
-    return (own?.configurable === false ? own.value : callerOf?.call(fn)) === null;
+    return callerOf?.call(fn) === null;
   } catch {
     return false;
   }

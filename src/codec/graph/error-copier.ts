@@ -1,6 +1,5 @@
 import { isMap, isSet } from "node:util/types";
 import { attempt } from "../../base/attempt.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { inspect } from "../../runtime/values/values.ts";
 import { nameOf } from "../classes/names.ts";
 import { customOf } from "../classes/serializers.ts";
@@ -107,8 +106,7 @@ export class ErrorCopier {
     // The empty copy doesn't show what the original holds.
     const type = constructorOf(value);
     const mayWork = type === undefined || nameOf(type) === undefined || copyReason(value, type, true, false) === null;
-    if (mayWork && getOrInsertComputed(this.#encodablePrototypes, prototype, () => this.#isEncodable(copy)))
-      return copy;
+    if (mayWork && this.#encodablePrototypes.getOrInsertComputed(prototype, () => this.#isEncodable(copy))) return copy;
     const { EventEmitter } = process.getBuiltinModule("node:events");
     // Don't copy sockets, streams and servers: they reference much of the process, and don't explain the error.
     return value instanceof EventEmitter ? undefined : Object.setPrototypeOf(copy, builtIn);

@@ -1,5 +1,4 @@
 import { attempt } from "../../base/attempt.ts";
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { EncodeContext, Repairs } from "../context.ts";
 import { mayBeCopied } from "../types/error.ts";
 import { unsupportedReason } from "./unsupported-value.ts";
@@ -34,7 +33,7 @@ function dependenciesOf(encoder: EncodeContext, root: unknown): Dependencies {
     if (parent !== undefined) {
       const key = hiddenKeyOf(parent);
       if (key !== undefined) found.hidden.push({ owner: parent.object, key, value });
-      else getOrInsert(found.dependents, value, []).push(parent.object);
+      else found.dependents.getOrInsert(value, []).push(parent.object);
     }
     if (seen.has(value)) continue;
     seen.add(value);
@@ -53,7 +52,7 @@ function repairsOf({ bad, dependents, hidden }: Dependencies, copyError: CopyErr
   }
   const omitted = new Map<object, Set<unknown>>();
   for (const { owner, key, value } of hidden) {
-    if (bad.has(value) && !copies.has(value as object)) getOrInsert(omitted, owner, new Set()).add(key);
+    if (bad.has(value) && !copies.has(value as object)) omitted.getOrInsert(owner, new Set()).add(key);
   }
   return omitted.size + copies.size === 0 ? null : { omitted, copies };
 }

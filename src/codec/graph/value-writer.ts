@@ -1,5 +1,4 @@
 import { hasIndexes } from "../../runtime/values/index-keys.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { sizeIn, summaryOf } from "../../runtime/values/object-size.ts";
 import type { AutomaticNames } from "../automatic/names.ts";
 import { isAnyBuffer, isArrayBuffer } from "../buffers/buffer-fields.ts";
@@ -76,7 +75,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements RecordE
 
   stateOf<T extends MessageState>(type: new () => T): T {
     this.states ??= new Map();
-    return getOrInsertComputed(this.states, type, type => new type()) as T;
+    return this.states.getOrInsertComputed(type, type => new type()) as T;
   }
 
   protected needsSecondPass(): boolean {

@@ -1,4 +1,3 @@
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import * as c from "../wire/constants.ts";
 import { NULL_8 } from "./lengths.ts";
@@ -55,7 +54,7 @@ class StringIndex {
     }
     if (this.values[first] === value) return first;
     this.collided ??= new Map();
-    const index = getOrInsert(this.collided, value, this.values.length);
+    const index = this.collided.getOrInsert(value, this.values.length);
     if (index === this.values.length) this.values.push(value);
     return index;
   }

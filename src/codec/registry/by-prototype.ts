@@ -1,4 +1,3 @@
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { isHeadersLazy } from "../../runtime/values/native-class.ts";
 import { globalClass, isEngineClass } from "../classes/intrinsics.ts";
 import { OpaqueValue } from "../classes/opaque.ts";
@@ -70,7 +69,7 @@ const equivalents = new WeakMap<object, Leaf | Composite | null>();
  */
 function equivalentType(prototype: object): Leaf | Composite | undefined {
   // Cache the result, because instances of a replacement class may still exist after the global is restored.
-  return getOrInsertComputed(equivalents, prototype, key => findEquivalent(key) ?? null) ?? undefined;
+  return equivalents.getOrInsertComputed(prototype, key => findEquivalent(key) ?? null) ?? undefined;
 }
 
 function findEquivalent(prototype: object): Leaf | Composite | undefined {

@@ -3,7 +3,6 @@
 import { isProxy } from "node:util/types";
 import { asInvalid } from "../../base/arguments.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { isOrdinaryArray } from "../../runtime/values/object-size.ts";
 import { customOf } from "../classes/serializers.ts";
 import { nativeAncestor, ownConstructor } from "../classes/unsupported-reasons.ts";
@@ -18,7 +17,7 @@ export function throwReadOnly(): never {
   throw asInvalid(new TypeError(`this object cannot be modified, because it is part of ${shared}: make a copy`));
 }
 
-const MAP_MUTATORS = ["set", "delete", "clear", "getOrInsert", "getOrInsertComputed"].filter(name => name in new Map());
+const MAP_MUTATORS = ["set", "delete", "clear", "getOrInsert", "getOrInsertComputed"];
 const DATE_MUTATORS = Object.getOwnPropertyNames(Date.prototype).filter(name => name.startsWith("set"));
 const URL_SETTERS = "href protocol username password host hostname port pathname search hash".split(" ");
 
@@ -99,7 +98,7 @@ const classPrototypes = new WeakMap<object, boolean>();
 export function hasOwnClass(object: object): boolean {
   const prototype = Object.getPrototypeOf(object) as object | null;
   if (prototype === Object.prototype || prototype === null || typeByPrototype.has(prototype)) return false;
-  return getOrInsertComputed(classPrototypes, prototype, () => {
+  return classPrototypes.getOrInsertComputed(prototype, () => {
     const type = ownConstructor(prototype);
     return type === undefined || !(isNative(type) || isOwnBuilder(type));
   });

@@ -2,7 +2,6 @@
 // docs/internals/format.md specifies them.
 
 import { isNative } from "../../runtime/values/is-native.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { constantOf, staticOf } from "../automatic/constants.ts";
 import { formatName } from "../automatic/name.ts";
 import { optionalNameOf, writtenNameOf } from "../automatic/names.ts";
@@ -56,7 +55,7 @@ export function hintedClassOf(value: object): HintedClass | undefined {
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (prototype === null) return undefined;
   const isError = value instanceof Error;
-  const hinted = getOrInsertComputed(classHints, prototype, () => findHintedClass(prototype, isError)) ?? undefined;
+  const hinted = classHints.getOrInsertComputed(prototype, () => findHintedClass(prototype, isError)) ?? undefined;
   if (hinted === undefined || isError) return hinted;
   return copyReason(value, hinted.type, nameOf(hinted.type) !== undefined, false) === null ? hinted : undefined;
 }

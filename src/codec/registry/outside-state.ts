@@ -1,7 +1,6 @@
 // Signs that an instance depends on something which only its own process has.
 
 import { isNative } from "../../runtime/values/is-native.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { search } from "../automatic/load.ts";
 import type { Sentinel } from "../automatic/sentinels.ts";
 import type { Callable } from "../classes/callable.ts";
@@ -57,7 +56,7 @@ export function constructedProxyReason(value: object, type: Callable): string | 
 const proxyClasses = new WeakMap<Callable, boolean>();
 
 function constructsProxy(type: unknown): boolean {
-  return typeof type === "function" && getOrInsertComputed(proxyClasses, type as Callable, findProxyConstructor);
+  return typeof type === "function" && proxyClasses.getOrInsertComputed(type as Callable, findProxyConstructor);
 }
 
 function findProxyConstructor(type: Callable): boolean {

@@ -2,7 +2,6 @@ import * as types from "node:util/types";
 import { attempt } from "../../base/attempt.ts";
 import { portableKey } from "../../runtime/values/emitters.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import { nameOf } from "../classes/names.ts";
@@ -25,7 +24,7 @@ function inheritedTest(hint: RegExp, declares: (type: Callable) => boolean): (ty
     const parent: unknown = Object.getPrototypeOf(type);
     return typeof parent === "function" && test(parent as Callable);
   };
-  const test = (type: Callable): boolean => getOrInsertComputed(results, type, compute);
+  const test = (type: Callable): boolean => results.getOrInsertComputed(type, compute);
   return test;
 }
 

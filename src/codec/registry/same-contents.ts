@@ -1,4 +1,3 @@
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import { constantOf } from "../automatic/constants.ts";
 import type { Callable } from "../classes/callable.ts";
 import { customOf } from "../classes/serializers.ts";
@@ -23,7 +22,7 @@ export function matchContents(
   const mayMatch = (member: unknown, other: unknown): boolean => {
     if (Object.is(member, other)) return true;
     if (!isPart(member) || !isPart(other) || typeof member !== typeof other) return false;
-    return getOrInsert(pairs, member, other) === other;
+    return pairs.getOrInsert(member, other) === other;
   };
   for (const [copy, own] of pairs) {
     if (typeof copy === "function") {

@@ -1,4 +1,3 @@
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { ValueDecoder } from "../context.ts";
 import type { Composite } from "../extension.ts";
 import { MAX_KEYS, makeCode, quoteKeys } from "../jit/code.ts";
@@ -90,7 +89,7 @@ class ShapeCode {
       cached = 1;
     }
     const code = new ShapeCode(keys);
-    const similar = getOrInsert(cache, hash, []);
+    const similar = cache.getOrInsert(hash, []);
     if (similar.length < MAX_COLLISIONS) similar.push(code);
     return code;
   }

@@ -1,4 +1,3 @@
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { MAX_KEYS } from "../jit/code.ts";
 import type { RecordWriter, Site } from "../jit/record-writer.ts";
 import type { BackReferenceWriter } from "../tables/back-reference-writer.ts";
@@ -16,7 +15,7 @@ let lastKind = WITHOUT_PROTOTYPE;
 /** Returns the kind of a composite whose keys start at the index `firstKey`, after its class if it has one. */
 export function kindAmong(fields: readonly unknown[], firstKey: number): number {
   if (firstKey === 0) return WITHOUT_PROTOTYPE;
-  return getOrInsertComputed(classKinds, fields[firstKey - 1] as object, nextKind);
+  return classKinds.getOrInsertComputed(fields[firstKey - 1] as object, nextKind);
 }
 
 function nextKind(): number {

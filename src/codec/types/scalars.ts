@@ -1,4 +1,3 @@
-import { fromHex, toHex } from "../../runtime/values/hex.ts";
 import { MAX_STRING_LENGTH } from "../../runtime/values/object-size.ts";
 import type { DecodeContext, EncodeContext } from "../context.ts";
 import type { PayloadReader } from "../extension.ts";
@@ -22,7 +21,7 @@ function bigIntToBytes(value: bigint): Uint8Array {
   if (digits.length % 2 === 1) digits = `0${digits}`;
   // The top bit is the sign: a magnitude that reaches it needs one more byte.
   if (digits.charCodeAt(0) >= 0x38) digits = `00${digits}`;
-  const bytes = fromHex(digits);
+  const bytes = Uint8Array.fromHex(digits);
   if (value < 0n) for (let i = 0; i < bytes.length; i++) bytes[i] = ~bytes[i]!;
   return bytes;
 }
@@ -34,7 +33,7 @@ function bigIntToBytes(value: bigint): Uint8Array {
  */
 export function bigIntFromBytes(bytes: Uint8Array): bigint {
   if (bytes.length === 0) return 0n;
-  const magnitude = BigInt(`0x${toHex(bytes)}`);
+  const magnitude = BigInt(`0x${bytes.toHex()}`);
   return bytes[0]! < 0x80 ? magnitude : magnitude - (1n << BigInt(bytes.length * 8));
 }
 

@@ -13,7 +13,6 @@ import {
   type Wait,
 } from "../../codec/wire/parts.ts";
 import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { type Area, type Layered, type Layout, VERSION } from "../format.ts";
 import type { Entries } from "../read/entries.ts";
 import { Stack } from "../read/stack.ts";
@@ -69,7 +68,7 @@ function inPlace(layout: Layout): object {
 
 function partOf(table: Table, store?: string): TablePart {
   if (store !== undefined) table.addStore(store);
-  return getOrInsertComputed(tableParts, table, () => new TablePart(table));
+  return tableParts.getOrInsertComputed(table, () => new TablePart(table));
 }
 
 class TablePart extends Part {

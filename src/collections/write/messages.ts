@@ -3,7 +3,6 @@ import { nameOf } from "../../codec/classes/names.ts";
 import { Encoder } from "../../codec/encoder.ts";
 import type { Composite } from "../../codec/extension.ts";
 import { reduced } from "../../codec/types/custom.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import * as f from "../format.ts";
 import type { Message } from "../read/value-reader.ts";
 import { retain } from "../refs.ts";
@@ -50,7 +49,7 @@ export class Messages {
   constructor(buffers: Buffers) {
     this.#buffers = buffers;
     const index = (ref: object) => {
-      const number = getOrInsertComputed(this.#refNumbers, ref, () => this.refs.push(retain(ref)) - 1);
+      const number = this.#refNumbers.getOrInsertComputed(ref, () => this.refs.push(retain(ref)) - 1);
       this.#newRefs.add(number);
       return number;
     };

@@ -1,6 +1,5 @@
 import { type Pointer, type ToArrayBuffer, wasmBytes } from "../../runtime/core/ffi.ts";
 import { MAX_TIMER_MS, startInterval, type Timeout } from "../../runtime/time/clock.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { Item } from "../layout.ts";
 import { Arguments } from "./arguments.ts";
 import { Instance } from "./instance.ts";
@@ -49,7 +48,7 @@ export function openMemoryCore(signatures: Signatures, file: string): Record<str
       bytesAt: (at: number, count: number) => wasmBytes(instance.bytesAt(at, count)),
       u32: (at: Pointer, offset: number) => new Uint32Array(instance.upTo(at + offset + 4).buffer, at + offset, 1)[0]!,
       setPointer(words: Uint32Array, field: number, array: ArrayBufferView) {
-        getOrInsertComputed(args.pointers, words, () => new Map()).set(field, array);
+        args.pointers.getOrInsertComputed(words, () => new Map()).set(field, array);
       },
       detached: (buffer: ArrayBuffer) => released.detached(buffer),
       releaseCollected: () => released.scan(),

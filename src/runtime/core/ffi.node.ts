@@ -25,7 +25,7 @@ export function placeholderBuffer(bytes: number): ArrayBuffer {
 }
 
 const DEFERRED =
-  "This Node.js lacks the V8 functions with which plasmid-store releases objects at once. They are now released when the event loop turns, so a long synchronous loop can fill a store. Update plasmid-store, or use Node.js 24 or 26.";
+  "This Node.js lacks the V8 functions with which plasmid-store releases objects at once. They are now released when the event loop turns, so a long synchronous loop can fill a store. Update plasmid-store, or use Node.js 26.";
 
 export const openCore = ((path, _signatures, warn) => {
   loadAddon(path);

@@ -7,7 +7,7 @@
 import "../../../types/node/traced.cjs";
 import { BUNDLE, updateBundle } from "./build.js";
 
-export const OLDEST_NODE = 24;
+export const OLDEST_NODE = 26;
 const THIS_FILE = "/src/runtime/node-entry/load.js";
 
 const IS_INLINED =

@@ -1,6 +1,5 @@
 import { unixMs } from "../process/process.ts";
 import { isNative } from "../values/is-native.ts";
-import { getOrInsert } from "../values/maps.ts";
 import { now } from "./clock.ts";
 import { areClocksStopped, areTimersReplaced } from "./real-clock.ts";
 
@@ -96,7 +95,7 @@ export class SharedClock {
     this.#lead = lead;
     // Start from the current time, ignoring how far the test advanced its fake timers before this clock existed.
     const fake = fakePeriod();
-    if (fake !== undefined) getOrInsert(fake.origins, id, this.#origin() - fake.elapsed);
+    if (fake !== undefined) fake.origins.getOrInsert(id, this.#origin() - fake.elapsed);
   }
 
   /** Stops using the shared offset, whose memory is about to be released. */
@@ -118,7 +117,7 @@ export class SharedClock {
     const fake = fakePeriod();
     // The offset is gone once its store is closed.
     if (fake === undefined || this.#lead.length === 0) return undefined;
-    const time = getOrInsert(fake.origins, this.#id, this.#origin()) + fake.elapsed;
+    const time = fake.origins.getOrInsert(this.#id, this.#origin()) + fake.elapsed;
     const lead = Math.ceil(time - this.#realTime()) + RESOLUTION_MS;
     if (lead > this.#lead[0]!) this.#lead[0] = lead;
     return time;

@@ -67,7 +67,7 @@ function hasNoOtherNames(array: ArrayLike<unknown>, names: number, end: RegExp):
   // Indexes are listed first, and symbols last.
   if (array.length <= MAX_LISTED) return Reflect.ownKeys(array).at(-1) === (names ? "length" : lastIndexOf(array));
   const shown = inspect(array, OMIT_ELEMENTS);
-  // `inspect` also prints prototype members for a Float16Array on Node.js 24, and for all types under
+  // `inspect` also prints prototype members for a Float16Array on Node.js 26.0, and for all types under
   // --frozen-intrinsics. So if the pattern fails, compare with the output for an ordinary array of the same type.
   return end.test(shown) || shown === inspect(ordinaryTwinOf(array), OMIT_ELEMENTS);
 }

@@ -1,6 +1,5 @@
 import { Ring } from "../../base/arrays/ring.ts";
 import { unixMs } from "../../runtime/process/process.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { withoutFingerprints } from "../../tasks/protocol/definitions.ts";
 import { type ErrorText, errorTextOf, type Failure } from "../../tasks/protocol/failure.ts";
 import type { Printed } from "../../tasks/protocol/messages.ts";
@@ -110,7 +109,7 @@ export class TaskJournal implements Journal {
   }
 
   #recordOf(job: Job): TaskRecord {
-    return getOrInsertComputed(this.#open, job, ({ number, call }) => newRecord(number, call.task));
+    return this.#open.getOrInsertComputed(job, ({ number, call }) => newRecord(number, call.task));
   }
 }
 

@@ -1,7 +1,6 @@
 import type { ProcessId } from "../../base/system/process-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import { unixMs } from "../../runtime/process/process.ts";
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { CallSites } from "./call-sites.ts";
 import type { HolderRowSummary } from "./holders.ts";
 import { type ObjectInfo, objectsOf } from "./object-info.ts";
@@ -45,7 +44,7 @@ export function usageBySite(segment: Segment, sites: CallSites): Usage[] {
   for (const info of objectsOf(segment, sites)) {
     for (const kind of kindsOf(info)) {
       const key = `${kind} ${info.site}`;
-      const row = getOrInsert(rows, key, { pid: process.pid, kind, count: 0, bytes: 0, oldestMs: 0, site: info.site });
+      const row = rows.getOrInsert(key, { pid: process.pid, kind, count: 0, bytes: 0, oldestMs: 0, site: info.site });
       row.count++;
       row.bytes += info.extent;
       row.oldestMs = Math.max(row.oldestMs, now - info.createdAt.getTime());

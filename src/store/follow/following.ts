@@ -6,7 +6,6 @@ import { NO_REF, type ObjectRef } from "../../object/ref.ts";
 import { shareValue } from "../../object/shared-arrays.ts";
 import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
 import { MAX_TIMER_MS } from "../../runtime/time/clock.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { ClusterNames } from "../cluster-client/cluster-names.ts";
 import { checkObjectName } from "../name.ts";
 import type { Waker } from "../wait/wait-queue.ts";
@@ -55,8 +54,7 @@ export class Following {
   current(name: string, options: CurrentOptions | undefined, names: ClusterNames | undefined): Current {
     this.#check();
     const retirement = retirementOf(options);
-    const currents = getOrInsertComputed(
-      this.#currents[names === undefined ? "local" : "published"],
+    const currents = this.#currents[names === undefined ? "local" : "published"].getOrInsertComputed(
       retirement.unsafeReuse ? `unsafe ${retirement.retireAfterMs}` : retirement.retireAfterMs,
       newMap,
     );

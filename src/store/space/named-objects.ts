@@ -2,7 +2,6 @@ import { formatBytes } from "../../base/units/size-text.ts";
 import { Mine } from "../../native/code.ts";
 import { ObjectRow } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { pagesOf } from "../admin/object-info.ts";
 
 /** Bounds the time that a failing put spends on its error. */
@@ -23,7 +22,7 @@ export function describeNames(segment: Segment, order: keyof Share): string {
       const { name } = rows.names(row);
       if (name === undefined || (rows.word(row, ObjectRow.mine) & (Mine.PINNED_BY_NAME | Mine.PINNED)) === 0) continue;
       const prefix = PREFIX.exec(name)![0];
-      const share = getOrInsertComputed(shares, prefix === name ? name : `${prefix}*`, () => ({ bytes: 0, count: 0 }));
+      const share = shares.getOrInsertComputed(prefix === name ? name : `${prefix}*`, () => ({ bytes: 0, count: 0 }));
       share.bytes += rows.wide(row, ObjectRow.extent);
       share.count++;
     }

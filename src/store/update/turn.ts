@@ -3,7 +3,6 @@ import { TimedOutError } from "../../base/errors.ts";
 import type { Governor } from "../../gc/governor.ts";
 import type { Segment } from "../../native/segment.ts";
 import { now } from "../../runtime/time/clock.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { Refs } from "../refs.ts";
 import { TURN_MS } from "../timeouts.ts";
 import { BlockingCall, countAsWait } from "../wait/thread-waits.ts";
@@ -133,7 +132,7 @@ export class Turn implements Disposable {
 
   async #pollInQueue(options: WaitOptions, deadline: number): Promise<void> {
     const { queues, segment } = this.#turns;
-    const queue = getOrInsertComputed(queues, this.#name, () => ({ last: Promise.resolve() }));
+    const queue = queues.getOrInsertComputed(this.#name, () => ({ last: Promise.resolve() }));
     const { promise: left, resolve: leave } = Promise.withResolvers<void>();
     const before = queue.last;
     const last = before.then(() => left);

@@ -1,7 +1,6 @@
 import { idText, type ObjectRef, refAt } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { now } from "../../runtime/time/clock.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { type GatedStore, gateOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { PendingResults } from "../client/signals.ts";
@@ -143,7 +142,7 @@ export class ActorQueue {
     const call = this.state.calls.get(number ?? CONSTRUCTOR_CALL);
     if (call?.isCancelled) this.#events.cancelTask(store, result);
     else if (call !== undefined || (number === CONSTRUCTOR_CALL && this.state.target === undefined))
-      getOrInsertComputed(this.#subtasks, number!, () => new PendingResults()).add(store, result);
+      this.#subtasks.getOrInsertComputed(number!, () => new PendingResults()).add(store, result);
   }
 
   /** The results of the unfinished tasks that the actor has submitted. */

@@ -2,7 +2,6 @@ import { backoffDelay } from "../../base/async/backoff.ts";
 import { attempt } from "../../base/attempt.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import { attachmentOf, type GatedStore } from "../../store/access.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import type { Job } from "../state-machine/job.ts";
@@ -27,7 +26,7 @@ export function watchBlockedJobs(host: Host, store: GatedStore): Timeout {
     const blocked = host.blockedJobs;
     if (blocked.length === 0) warned.clear();
     for (const job of blocked) {
-      const wait = getOrInsert(waits, job, { warnAt: now() + timeouts.actorWarningMs, collectAt: 0, collections: 0 });
+      const wait = waits.getOrInsert(job, { warnAt: now() + timeouts.actorWarningMs, collectAt: 0, collections: 0 });
       if (now() >= wait.collectAt && host.actorRegistry.mayHaveDropped) {
         wait.collectAt = now() + backoffDelay(ACTOR_COLLECTION_BACKOFF_MS, wait.collections++);
         attempt(() => store.closed || attachmentOf(store).gc.collectAll());

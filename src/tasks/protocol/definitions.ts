@@ -10,7 +10,6 @@ import { isBundled } from "../../runtime/bundle.ts";
 import { callSite } from "../../runtime/context/call-site.ts";
 import { isNodeExecutable } from "../../runtime/process/process.ts";
 import { wyhash } from "../../runtime/values/hash.ts";
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import { random } from "../../runtime/values/random.ts";
 
 /** Definitions retained per name. A factory can be called any number of times, so older ones are dropped. */
@@ -166,7 +165,7 @@ export class Definitions<T> {
 
   #groupOf(meta: ModuleMeta, name: string): DefinitionGroup<T> {
     const evaluation = evaluationOf(meta);
-    const byName = getOrInsert(this.#modules, pathOf(meta)!, new Map());
+    const byName = this.#modules.getOrInsert(pathOf(meta)!, new Map());
     const known = byName.get(name);
     if (known !== undefined && known.evaluation === evaluation) return known;
     const group = { evaluation, definitions: [], countsBySite: new Map() };

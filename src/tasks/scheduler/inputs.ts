@@ -1,7 +1,6 @@
 import { attempt } from "../../base/attempt.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import { attachmentOf, type GatedStore, gateOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { bytesHere, errorIn, isPending, isStored, outcomeOf, pendingRefs } from "../protocol/arguments.ts";
@@ -125,7 +124,7 @@ export class Inputs {
     const others: ObjectRef[] = [];
     for (const ref of refs) {
       const producer = this.#host.producerOf(ref);
-      if (producer !== undefined) getOrInsert(this.#dependents, producer, new Set()).add(wait);
+      if (producer !== undefined) this.#dependents.getOrInsert(producer, new Set()).add(wait);
       if (producer !== undefined) wait.missing.push(ref);
       else if (isPending(this.#store, ref)) others.push(ref);
     }

@@ -4,7 +4,6 @@ import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { GatedStore } from "../../store/access.ts";
 import { bytesHere } from "../protocol/arguments.ts";
 import { MIN_REPORTED_BYTES } from "../protocol/messages.ts";
@@ -354,7 +353,7 @@ export class Planner {
 
   #profileOf(task: string): Profile {
     if (this.#profiles.size > MAX_KNOWN_TASKS) this.#profiles.delete(this.#profiles.keys().next().value!);
-    return this.#profiles.get(task) ?? getOrInsert(this.#profiles, task, { bytes: -1, sampledAt: -Infinity });
+    return this.#profiles.get(task) ?? this.#profiles.getOrInsert(task, { bytes: -1, sampledAt: -Infinity });
   }
 
   #isLarge(task: string): boolean {

@@ -3,7 +3,6 @@ import { warn, warnOnce } from "../../base/warnings.ts";
 import { BareRef } from "../../object/bare-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { MAX_TIMER_MS, now, startTimeout, startUserTimeout, type Timeout } from "../../runtime/time/clock.ts";
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import { random } from "../../runtime/values/random.ts";
 import { type GatedStore, gateOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
@@ -182,7 +181,7 @@ export class Scheduler {
   async ended(result: ObjectRef): Promise<void> {
     await gateOf(this.#store).retry(store => {
       const job = this.#jobOf(store, result);
-      return job && new Promise<void>(resolve => getOrInsert(this.#awaited, job, []).push(resolve));
+      return job && new Promise<void>(resolve => this.#awaited.getOrInsert(job, []).push(resolve));
     });
   }
 
@@ -320,7 +319,7 @@ export class Scheduler {
     if (job === undefined) return;
     const queue = `${number} ${node} ${caller}`;
     const consumer = { number: ++this.#lastNumber, queue, needs, result: refsOf(this.#store).borrow(result) };
-    getOrInsert(this.actorConsumers, job, []).push(consumer);
+    this.actorConsumers.getOrInsert(job, []).push(consumer);
     this.#planner?.onActorCall(job, consumer);
   }
 

@@ -1,7 +1,6 @@
 import { writeRef } from "../../native/ref-id.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import { now } from "../../runtime/time/clock.ts";
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import { attachmentOf, type GatedStore } from "../../store/access.ts";
 import type { ServedCode } from "../code/served-code.ts";
 import type { Child } from "../process/child.ts";
@@ -286,8 +285,7 @@ export class WorkerProcess implements Executor {
     const last = this.#tasks[this.#lastTask];
     const isSame = last?.task === task && last.module === module && last.code === code && last.each === each;
     if (isSame && last.relocation === relocation) return this.#lastTask;
-    this.#lastTask = getOrInsert(
-      this.#known,
+    this.#lastTask = this.#known.getOrInsert(
       `${module}\n${task}\n${code === true}\n${each === true}\n${relocation}`,
       this.#known.size,
     );

@@ -1,6 +1,5 @@
 /** Decides when an actor's calls are sent, and what a restart does to them. It does no I/O and reads no clock. */
 
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import { retryDelay } from "../protocol/pacing.ts";
 import type { Caller } from "../protocol/task-call.ts";
 import { ACTOR_WINDOW_MS, MAX_RETRY_DELAY_MS } from "../timeouts.ts";
@@ -71,7 +70,7 @@ export class ActorState<Call extends QueuedCall> {
   }
 
   add(call: Call): void {
-    const inbox = this.#inboxes.get(call.caller) ?? getOrInsert(this.#inboxes, call.caller, new Inbox());
+    const inbox = this.#inboxes.get(call.caller) ?? this.#inboxes.getOrInsert(call.caller, new Inbox());
     call.state = "queued";
     this.calls.set(call.number, call);
     inbox.queue.push(call);

@@ -1,6 +1,5 @@
 /** Admits jobs by bytes, and assigns ready jobs to workers. */
 
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import { isKillable, isUnconfirmed, type Job } from "./job.ts";
 import type { ClientQueue, Level } from "./job-queue.ts";
 import { failsToStart, isAtProcessLimit, scale } from "./scale.ts";
@@ -134,7 +133,7 @@ class Round {
         this.#wanted += this.#isolates(job) && !this.#isCrowded ? queue.size : 1;
         break;
       }
-      getOrInsert(batches, worker, []).push(this.#assign(job, worker));
+      batches.getOrInsert(worker, []).push(this.#assign(job, worker));
     }
     for (const [worker, jobs] of batches) this.#state.effects.push({ type: "run", worker, jobs });
   }

@@ -1,5 +1,4 @@
 import { partitionPoint } from "../../base/arrays/binary-search.ts";
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { Job } from "./job.ts";
 
 /** Preferred jobs get ranks above this one, and jobs that go first get lower ones. The others rank by their numbers. */
@@ -172,7 +171,7 @@ export class JobQueue {
 }
 
 function queueIn<K>(queues: Map<K, ClientQueue>, key: K): ClientQueue {
-  return queues.get(key) ?? getOrInsert(queues, key, new ClientQueue());
+  return queues.get(key) ?? queues.getOrInsert(key, new ClientQueue());
 }
 
 function keyOf({ owner, cpus, call: { options, file } }: Job): string {

@@ -1,4 +1,3 @@
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { Units } from "../protocol/messages.ts";
 import type { Job } from "./job.ts";
 
@@ -133,7 +132,7 @@ export class InputBytes {
   acquire(job: Job): void {
     this.holders.add(job);
     for (const { key, bytes } of job.inputs) {
-      const object = getOrInsert(this.#objects, key, { bytes, readers: 0 });
+      const object = this.#objects.getOrInsert(key, { bytes, readers: 0 });
       if (object.readers++ === 0) this.used += object.bytes;
     }
   }

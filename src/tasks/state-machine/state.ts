@@ -1,4 +1,3 @@
-import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { Cause, Effect } from "./events.ts";
 import {
   holdsBytes,
@@ -273,7 +272,7 @@ function sharesOf(jobs: Iterable<Job>): ActorShare[] {
     const { task, actor, options } = call;
     if (state !== "hosting" || (cpus === 0 && options.resources === undefined)) continue;
     const label = `actor "${task}"${actor!.plan.name ? ` named "${actor!.plan.name}"` : ""}`;
-    const share = getOrInsert(shares, label, { label, cpus: 0, resources: {} });
+    const share = shares.getOrInsert(label, { label, cpus: 0, resources: {} });
     share.cpus += cpus;
     for (const [name, n] of Object.entries(options.resources ?? {}))
       share.resources[name] = (share.resources[name] ?? 0) + n;

@@ -8,7 +8,6 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { race } from "../../base/async/race.ts";
 import { STDERR, writeOutput } from "../../base/system/write-all.ts";
 import { beforeListening } from "../../runtime/bundle.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { inspect } from "../../runtime/values/values.ts";
 import { taskContext } from "../client/context.ts";
 import { BUNDLE_SETTLE_MS } from "../timeouts.ts";
@@ -67,7 +66,7 @@ export function importInReplay(file: string): Promise<unknown> | undefined {
 }
 
 function evaluate(file: string): Promise<unknown> {
-  return getOrInsertComputed(evaluations, file, () => {
+  return evaluations.getOrInsertComputed(file, () => {
     runningCount++;
     // bun-ignore TS100064: the file is part of the program.
     return Promise.race([stopped.promise, import(file)]).finally(() => runningCount--);
