@@ -17,7 +17,7 @@ test.each([
   ["user:secret@host", "user:***@host"],
 ])("%s is shown as %s", (url, shown) => expect(hidePassword(url)).toBe(shown));
 
-test("no part of a password is in the printed settings", () => {
+test("no part of a password is in the printed settings", async () => {
   const password = fc.string({ unit: fc.constantFrom(..."Z@:/#?%= &\n\\\"'") });
   const place = fc.constantFrom(
     "redis://user:$@host/0",
@@ -28,7 +28,7 @@ test("no part of a password is in the printed settings", () => {
     "redis-sentinel://:$@one,two#main",
     "rediss+sentinel://user:$@one,two/main?sentinel_password=$",
   );
-  fc.assert(
+  await fc.assert(
     fc.property(password, place, (password, place) => {
       const cluster = place.replaceAll("$", () => password);
       const given = collectSettings({ cluster, stores: [cluster] }, undefined, {});

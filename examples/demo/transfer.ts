@@ -28,7 +28,7 @@ export async function compareTransports(
   for (let round = 0; round < transferRounds; round++) {
     progress.update(round / transferRounds);
     // The order is random, because the cost of fresh memory depends on what was freed just before.
-    for (const left = [...results]; left.length > 0; ) {
+    for (const left = [...results]; left.length > 0;) {
       const [name, rounds] = left.splice(Math.floor(Math.random() * left.length), 1)[0]!;
       const path = mkdtempSync(`${directory}/transfer-`);
       rounds.push(await transfer(name, columns, directory, path));

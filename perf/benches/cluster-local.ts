@@ -52,7 +52,7 @@ async function reportPuts(): Promise<void> {
   let first: Awaited<ReturnType<typeof measure>> | undefined;
   const during = await directoryCommandRate(async () => {
     // As long as the idle window, so that both hold the same number of periodic commands.
-    for (const end = performance.now() + IDLE_MS; performance.now() < end; ) first = await measure();
+    for (const end = performance.now() + IDLE_MS; performance.now() < end;) first = await measure();
   });
   await node.serve();
   await other.serve(directory);

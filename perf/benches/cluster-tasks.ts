@@ -41,7 +41,7 @@ for (const mode of MODES) {
 /** Until the other node is known to run tasks, they run at home in spite of `near`. */
 async function awaitOtherNode(): Promise<void> {
   const homePid = await pool.get(serverPid.submit());
-  for (const end = performance.now() + 30_000; (await pool.get(serverPid.with({ near }).submit())) === homePid; ) {
+  for (const end = performance.now() + 30_000; (await pool.get(serverPid.with({ near }).submit())) === homePid;) {
     if (performance.now() > end) throw new Error("no task runs on the other node");
     await Bun.sleep(50);
   }

@@ -34,7 +34,7 @@ const POOLS: Record<string, readonly [where: string, open: () => Promise<Pool | 
 
 const [where, open] = POOLS[process.argv[2]!]!;
 const pool = stack.use(await open());
-for (const end = performance.now() + START_TIMEOUT_MS; (await occupyWorkers()) < WORKERS; )
+for (const end = performance.now() + START_TIMEOUT_MS; (await occupyWorkers()) < WORKERS;)
   if (performance.now() > end) throw new Error(`fewer than ${WORKERS} workers run tasks ${where}`);
 
 const graphs = Object.entries(SHAPES).map(([name, shape]) => ({

@@ -35,7 +35,7 @@ interface Latencies {
 async function measure(child: Child, send: Send): Promise<Latencies> {
   for (let i = 0; i < COUNT; i++) {
     if (i < COLD || i >= COLD + WARM_UP) await Bun.sleep(1 + 2 * Math.random());
-    else for (const next = nowNs() + WARM_UP_EVERY_NS; nowNs() < next; ) await new Promise(setImmediate);
+    else for (const next = nowNs() + WARM_UP_EVERY_NS; nowNs() < next;) await new Promise(setImmediate);
     send(i);
   }
   const results = await child.receive<(number | null)[]>();

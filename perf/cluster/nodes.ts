@@ -50,7 +50,7 @@ export class BenchNode implements AsyncDisposable {
     const cluster = directory === undefined ? [] : ["--cluster", directory.url];
     this.#server = Bun.spawn([...program, ...cluster], { stdio: ["ignore", "ignore", "pipe"] });
     const log = this.#server.stderr.pipeThrough(new TextDecoderStream())[Symbol.asyncIterator]();
-    for (let text = ""; !text.includes(" ready "); ) {
+    for (let text = ""; !text.includes(" ready ");) {
       const { value, done } = await log.next();
       if (done) throw new Error(`the server of ${this.directory} failed to start: ${text}`);
       text += value;

@@ -55,7 +55,7 @@ async function addPairs(
   const failed = new Set<string>();
   const missing = (probe: string) => (failed.has(probe) ? 0 : Math.max(0, until - evidence.get(probe)!.length));
   const of = probes.reduce((sum, probe) => sum + missing(probe), 0);
-  for (let done = 0; probes.some(missing); ) {
+  for (let done = 0; probes.some(missing);) {
     for (const probe of probes) {
       if (missing(probe) === 0) continue;
       if (signal?.aborted) return;

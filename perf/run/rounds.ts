@@ -46,7 +46,7 @@ async function calibrate(batch: Batch): Promise<number> {
     count = Math.max(count + 1, Math.ceil(count * Math.min(10, (1.2 * BATCH_NS) / Math.max(ns, 1000))));
   }
   let fastest = Number.POSITIVE_INFINITY;
-  for (let spent = 0, since = 0; since < STEADY_NS && spent < MAX_WARM_UP_NS; ) {
+  for (let spent = 0, since = 0; since < STEADY_NS && spent < MAX_WARM_UP_NS;) {
     const ns = await slice(batch, count);
     spent += ns * count;
     since = ns < FASTER * fastest ? 0 : since + ns * count;

@@ -47,7 +47,7 @@ export function criticalRankSum(pairs: number, alpha: number): number {
 function doubledRanks(sizes: readonly number[]): number[] {
   const order = sizes.map((_, i) => i).sort((a, b) => sizes[a]! - sizes[b]!);
   const ranks = new Array<number>(sizes.length);
-  for (let from = 0; from < order.length; ) {
+  for (let from = 0; from < order.length;) {
     let to = from;
     while (to < order.length && sizes[order[to]!] === sizes[order[from]!]) to++;
     for (let i = from; i < to; i++) ranks[order[i]!] = from + 1 + to;

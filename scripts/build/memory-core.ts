@@ -30,7 +30,7 @@ const MAXIMUM = [0xff, 0xff, 0x03];
  * --shared-memory would also need a C library for threads.
  */
 function withSharedMemory(module: Buffer): Buffer {
-  for (let at = 8; at < module.length; ) {
+  for (let at = 8; at < module.length;) {
     const start = at++;
     let size = 0;
     for (let shift = 0, hasMore = true; hasMore; shift += 7) {

@@ -96,7 +96,7 @@ function nearest(start: readonly string[], users: ReadonlyMap<string, Set<string
 /** Breadth-first search: yields `start`, then its users, then their users, and so on. */
 function* levels(start: readonly string[], users: ReadonlyMap<string, Set<string>>): Generator<string[]> {
   const reached = new Set(start);
-  for (let level = new Set(start); level.size > 0; ) {
+  for (let level = new Set(start); level.size > 0;) {
     yield [...level];
     level = new Set([...level].flatMap(unit => [...(users.get(unit) ?? [])]).filter(unit => !reached.has(unit)));
     for (const unit of level) reached.add(unit);

@@ -131,5 +131,5 @@ test("a table of any schema and batch size keeps its values from a file through 
     for (const each of again) expectSame(store.peek(each) as arrow.Table);
     for (const each of [ref, ...again]) store.free(each);
   });
-  fc.assert(property, { numRuns: scaled(25, 300) });
+  await fc.assert(property, { numRuns: scaled(25, 300) });
 });

@@ -54,7 +54,7 @@ test("ordinary values need no decoding", () => {
       expect(rewrites(value, [1.5, 2 ** 35, 0, 0], [-20, 300, Infinity, 2 ** 40], slots)).toBe(true);
 });
 
-test("any entry is either rewritten exactly, or left to the decoder", () => {
+test("any entry is either rewritten exactly, or left to the decoder", async () => {
   const count = fc.oneof(fc.nat(300), fc.nat(), fc.maxSafeNat());
   const duration = fc.oneof(count, fc.constant(Infinity));
   const time = fc.oneof(count, fc.integer({ min: -40, max: 0 }), fc.double({ min: 0.5, max: 1e12, noNaN: true }));
@@ -80,7 +80,7 @@ test("any entry is either rewritten exactly, or left to the decoder", () => {
     numbers,
     slots,
     fc.option(fc.string(), { nil: undefined, freq: 2 }),
-    (...all) => void rewrites(...all),
+    (value, before, after, slots, key) => void rewrites(value, before, after, slots, key),
   );
-  fc.assert(property, { numRuns: scaled(300, 20_000) });
+  await fc.assert(property, { numRuns: scaled(300, 20_000) });
 });

@@ -77,10 +77,10 @@ test("a plain object that a serializer builds is built for each read", () => {
   expect(new Set(readOften(() => cache.get("key"))).size).toBe(1);
 });
 
-test("the copy of a template equals its value", () => {
+test("the copy of a template equals its value", async () => {
   const ownProto = JSON.parse('{ "__proto__": { "a": [-0] }, "7": {} }');
   const check = (value: unknown) => expect(Template.of(value)!.copy()).toStrictEqual(value);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.json({ maxDepth: 2 }), text => {
       fc.pre(text.length < 200);
       check(JSON.parse(text));

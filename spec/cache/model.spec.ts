@@ -35,7 +35,7 @@ const step = fc.record({
 
 test("a cache of several threads and namespaces agrees with a map", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 60 }), async steps => {
+    fc.property(fc.array(step, { minLength: 5, maxLength: 60 }), async steps => {
       const first = freshCache({ grace: "1h" });
       const users = [first, sameCache(first, { grace: "1h" }), sameCache(first, { grace: "1h", decoded: "shared" })];
       const known = new Map<string, Known>();

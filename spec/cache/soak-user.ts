@@ -69,7 +69,7 @@ if (import.meta.main) {
     const version = Atomics.add(words, at(key, "version"), 1) + 1;
     if (random(2) === 0) cache.delete(`page/${key}`);
     else cache.deleteByTag(`tag/${key}`);
-    for (let now = Atomics.load(words, at(key, "deleted")); now < version; ) {
+    for (let now = Atomics.load(words, at(key, "deleted")); now < version;) {
       now = Atomics.compareExchange(words, at(key, "deleted"), now, version);
     }
   };

@@ -68,7 +68,7 @@ test(
     const users = Array.from({ length: PROCESSES }, start);
     const faults: string[] = [];
     let kills = 0;
-    for (const end = Date.now() + SECONDS * 1000; kills <= SECONDS / 2 || Date.now() < end; ) {
+    for (const end = Date.now() + SECONDS * 1000; kills <= SECONDS / 2 || Date.now() < end;) {
       await Bun.sleep(20 + random(150));
       const i = random(PROCESSES);
       if (!users[i]!.isReady) continue;

@@ -169,17 +169,15 @@ test("attempts, suspects and dead letters agree with a model", async () => {
     }
     expect((await rest(failed)).map(numberOf)).toEqual(dead);
   };
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.integer({ min: 1, max: 3 }),
     fc.array(anyStep, { minLength: 20, maxLength: 60 }),
     run,
   );
-  await fc.assert(
-    property.afterEach(() => {
-      for (const name of ["jobs", "failed"]) Channel.destroy(store, name);
-    }),
-    { numRuns: repetitions(scaled(40, 300)) },
-  );
+  const reset = () => {
+    for (const name of ["jobs", "failed"]) Channel.destroy(store, name);
+  };
+  await fc.assert(property, { numRuns: repetitions(scaled(40, 300)), plugins: [fc.afterEach(reset)] });
 });
 
 test("a suspect waits until its process holds nothing else, and nothing else starts beside it", async () => {

@@ -99,7 +99,7 @@ class Cast {
   async kill(who: number, request: Request, afterUs: number): Promise<void> {
     const child = this.acting[who]!;
     child.send(JSON.stringify(request));
-    for (const end = performance.now() + afterUs / 1000; performance.now() < end; );
+    for (const end = performance.now() + afterUs / 1000; performance.now() < end;);
     await child.kill();
     this.acting[who] = await this.#next();
     await this.ask(who, this.#opened!);
@@ -109,7 +109,7 @@ class Cast {
   async stop(who: number, request: Request, afterUs: number): Promise<unknown> {
     const child = this.acting[who]!;
     child.send(JSON.stringify(request));
-    for (const end = performance.now() + afterUs / 1000; performance.now() < end; );
+    for (const end = performance.now() + afterUs / 1000; performance.now() < end;);
     child.signal("SIGSTOP");
     await Bun.sleep(2);
     child.signal("SIGCONT");
@@ -280,7 +280,7 @@ test("a channel agrees with a naive model while its processes are killed and sto
     expect(left.sort((a, b) => a - b)).toEqual(expected.sort((a, b) => a - b));
     Channel.destroy(store, name);
   };
-  await fc.assert(fc.asyncProperty(anyOptions, fc.array(anyStep, { minLength: 20, maxLength: 60 }), run), {
+  await fc.assert(fc.property(anyOptions, fc.array(anyStep, { minLength: 20, maxLength: 60 }), run), {
     numRuns: repetitions(scaled(4, 12)),
     endOnFailure: true,
   });

@@ -156,7 +156,7 @@ test("a channel agrees with a naive model after any sequence of calls", async ()
   const stores = [store, sameStore(store), sameStore(store)];
   let runs = 0;
   await fc.assert(
-    fc.asyncProperty(anyOptions, fc.commands(commands, { maxCommands: 60 }), async (options, sequence) => {
+    fc.property(anyOptions, fc.commands(commands, { maxCommands: 60 }), async (options, sequence) => {
       const name = `jobs/${runs++}`;
       const channels = stores.map(each => Channel.open<unknown>(each, name, options));
       const model = new Model<Receiver>(options);

@@ -75,7 +75,7 @@ async function disturb(how: "take" | "lease"): Promise<{ senders: Party[]; recei
   const start = (what: string) => new Party(what, store.name, id++);
   const senders = Array.from({ length: SENDERS }, () => start("send"));
   const receivers = Array.from({ length: RECEIVERS }, () => start(how));
-  for (const end = performance.now() + SECONDS * 1000; performance.now() < end; ) {
+  for (const end = performance.now() + SECONDS * 1000; performance.now() < end;) {
     await Bun.sleep(20 + random(300));
     const [list, what] = random(3) === 0 ? ([senders, "send"] as const) : ([receivers, how] as const);
     // On a busy machine, a process needs a while to start.

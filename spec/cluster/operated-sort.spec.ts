@@ -248,6 +248,9 @@ const plans = fc.record({
   timeouts: fc.constant(DEFAULT_TIMEOUTS),
 });
 
+/** Each takes minutes, so they only run when a seed asks for exploration. */
+const randomPlans = await fc.sample(plans, { numRuns: process.env.PLASMID_FUZZ_SEED === undefined ? 0 : 4 });
+
 describe.skipIf(withoutDirectory)("a sort of more than the cluster's memory finishes and leaves nothing behind", () => {
   test("through a rolling restart, a drain, a restart of Redis and a death", async () => {
     const timeouts = { ...PATIENT, fetchAnswerMs: PATIENT.fetchSilenceMs, nodeGoneMs: FAST_DEATH.nodeGoneMs };
@@ -262,10 +265,5 @@ describe.skipIf(withoutDirectory)("a sort of more than the cluster's memory fini
     expect(log).toContain("recomputing a lost result");
   }, 300_000);
 
-  // Each takes minutes, so they only run when a seed asks for exploration.
-  test.each(fc.sample(plans, process.env.PLASMID_FUZZ_SEED === undefined ? 0 : 4))(
-    "in the order $steps",
-    plan => run(plan).then(() => {}),
-    300_000,
-  );
+  test.each(randomPlans)("in the order $steps", plan => run(plan).then(() => {}), 300_000);
 });

@@ -30,9 +30,9 @@ describe("a clone", () => {
     expectSame(decode(encode(clone(value))), decode(encode(value)));
   });
 
-  test("of any value arrives like the original", () => {
+  test("of any value arrives like the original", async () => {
     const property = fc.property(anything, value => expectSame(decode(encode(clone(value))), decode(encode(value))));
-    fc.assert(property, { numRuns: scaled(200, 5000) });
+    await fc.assert(property, { numRuns: scaled(200, 5000) });
   });
 
   test("is made without calling the functions that rebuild instances", () => {

@@ -16,12 +16,7 @@ import { tracksLength } from "./isomorphic.ts";
 const WITHOUT_NAMES = { automatic: { isEnabled: false } } as never;
 
 export type Description =
-  | null
-  | boolean
-  | number
-  | string
-  | readonly Description[]
-  | { readonly [key: string]: Description };
+  null | boolean | number | string | readonly Description[] | { readonly [key: string]: Description };
 
 /** From this length on an array is described by its elements' indexes. */
 const LONG_ARRAY = 100_000;

@@ -43,7 +43,7 @@ describe("a message that is rewritten without its classes", () => {
     }
   });
 
-  test("keeps random graphs, with their out-of-band buffers", () => {
+  test("keeps random graphs, with their out-of-band buffers", async () => {
     const property = fc.property(
       graph,
       fc.constantFrom(0, 8, Number.POSITIVE_INFINITY),
@@ -54,7 +54,7 @@ describe("a message that is rewritten without its classes", () => {
         expectSame(decode(rewrite(message, stored)), decode(message, { buffers: stored }));
       },
     );
-    fc.assert(property, { numRuns: scaled(100, 2000) });
+    await fc.assert(property, { numRuns: scaled(100, 2000) });
   });
 
   test("keeps Blobs", async () => {

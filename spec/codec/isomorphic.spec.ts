@@ -151,8 +151,8 @@ describe("the comparison of graphs", () => {
     expect(difference(deep(1), deep(2))).toEndWith("2, not 1");
   });
 
-  test("reports any single edge of a graph that leads to another node", () => {
-    fc.assert(
+  test("reports any single edge of a graph that leads to another node", async () => {
+    await fc.assert(
       fc.property(graph, fc.nat(), fc.nat(), ({ build, edges, nodes, keeps }, which, to) => {
         expect(difference(build(), build())).toBeNull();
         const at = which % Math.max(edges.length, 1);

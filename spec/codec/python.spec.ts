@@ -39,11 +39,10 @@ describe.skipIf(python === undefined)("a Python decoder written from docs/intern
   }, 30_000);
 
   const graphs = scaled(100, 500);
-  test(`reads ${graphs} random graphs as the codec does`, () => {
+  test(`reads ${graphs} random graphs as the codec does`, async () => {
     const seed = fixedSeed(7);
-    const messages = fc
-      .sample(graph, { numRuns: graphs, seed })
-      .map(({ build }) => encode(build(), { errorStacks: false }));
+    const recipes = await fc.sample(graph, { numRuns: graphs, seed });
+    const messages = recipes.map(({ build }) => encode(build(), { errorStacks: false }));
     const answers = ask(messages.map(bytes => bytes.toHex()));
     for (const [i, bytes] of messages.entries()) {
       expect([seed, i, answers[i]]).toEqual([seed, i, describeValue(decode(bytes))]);

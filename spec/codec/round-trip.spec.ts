@@ -11,15 +11,15 @@ function expectRoundTrip(value: unknown): void {
 }
 
 describe("round trips", () => {
-  test("numbers keep every bit", () => {
-    fc.assert(fc.property(number, expectRoundTrip), { numRuns: scaled(300, 2000) });
+  test("numbers keep every bit", async () => {
+    await fc.assert(fc.property(number, expectRoundTrip), { numRuns: scaled(300, 2000) });
     for (const value of [0, -0, 2 ** 53 - 1, 1 - 2 ** 53, 2 ** 53, 2 ** 63, 2 ** 64, -(2 ** 31), -(2 ** 31) - 1]) {
       expectRoundTrip(value);
     }
   });
 
-  test("strings survive, including lone surrogates", () => {
-    fc.assert(fc.property(text, expectRoundTrip), { numRuns: scaled(300, 2000) });
+  test("strings survive, including lone surrogates", async () => {
+    await fc.assert(fc.property(text, expectRoundTrip), { numRuns: scaled(300, 2000) });
     for (const value of [
       "",
       "\ud800",
@@ -41,20 +41,20 @@ describe("round trips", () => {
     }
   });
 
-  test("a BigInt of any size stays a BigInt", () => {
-    fc.assert(fc.property(bigint, expectRoundTrip), { numRuns: scaled(300, 2000) });
+  test("a BigInt of any size stays a BigInt", async () => {
+    await fc.assert(fc.property(bigint, expectRoundTrip), { numRuns: scaled(300, 2000) });
     for (const value of [0n, 1n, -1n, 2n ** 63n, -(2n ** 63n), -(2n ** 63n) - 1n, 2n ** 4096n, -(7n ** 5000n)]) {
       expectRoundTrip(value);
     }
   });
 
-  test("any Date survives, including the extremes and invalid Dates", () => {
-    fc.assert(fc.property(date, expectRoundTrip), { numRuns: scaled(300, 2000) });
+  test("any Date survives, including the extremes and invalid Dates", async () => {
+    await fc.assert(fc.property(date, expectRoundTrip), { numRuns: scaled(300, 2000) });
     expect((decode(encode(new Date(Number.NaN))) as Date).getTime()).toBeNaN();
   });
 
-  test("views of every type keep their type and elements", () => {
-    fc.assert(fc.property(view, expectRoundTrip), { numRuns: scaled(300, 2000) });
+  test("views of every type keep their type and elements", async () => {
+    await fc.assert(fc.property(view, expectRoundTrip), { numRuns: scaled(300, 2000) });
     expect(decode(encode(Buffer.from("plasmid")))).toBeInstanceOf(Buffer);
   });
 
@@ -156,7 +156,7 @@ describe("round trips", () => {
     expectSame(decode(encode(value)), holed(4, { 0: 2, 1: 1 }));
   });
 
-  test("any nested value survives", () => {
-    fc.assert(fc.property(anything, expectRoundTrip), { numRuns: scaled(100, 1000) });
+  test("any nested value survives", async () => {
+    await fc.assert(fc.property(anything, expectRoundTrip), { numRuns: scaled(100, 1000) });
   }, 120_000);
 });

@@ -10,15 +10,15 @@ import { anything, holed, plain } from "./values.ts";
 const standard = (value: unknown) => encode(value, { standard: true });
 
 describe("the standard mode", () => {
-  test("writes plain data with the same bytes as the default mode", () => {
-    fc.assert(
+  test("writes plain data with the same bytes as the default mode", async () => {
+    await fc.assert(
       fc.property(plain, value => expect(standard(value).toHex()).toBe(encode(value).toHex())),
       { numRuns: scaled(100, 1000) },
     );
   });
 
-  test("writes no extensions other than timestamps", () => {
-    fc.assert(
+  test("writes no extensions other than timestamps", async () => {
+    await fc.assert(
       fc.property(anything, value => {
         let bytes: Uint8Array;
         try {

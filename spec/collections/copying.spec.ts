@@ -48,8 +48,8 @@ function expectNoClassNeeded(work: (layout: Layout) => Layout): void {
 }
 
 describe("copying", () => {
-  test("preserves arbitrary entries from several collections", () => {
-    fc.assert(
+  test("preserves arbitrary entries from several collections", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.array(fc.tuple(key, value), { maxLength: 3 }), { maxLength: 3 }), lists => {
         const maps = [...lists, ...lists].map(entries => SharedMap.from(entries));
         const merged = open(merge(maps.map(layoutOf)));

@@ -28,8 +28,8 @@ function inOrder(all: Iterable<Key>): Key[] {
 }
 
 describe("SharedMap", () => {
-  test("has the entries, order and lookups of a Map", () => {
-    fc.assert(
+  test("has the entries, order and lookups of a Map", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(key, fc.jsonValue()), { maxLength: 40 }), keys, (entries, others) => {
         const model = new Map(copyOf(entries));
         const map = copyOf(SharedMap.from(entries));
@@ -47,8 +47,8 @@ describe("SharedMap", () => {
     );
   });
 
-  test("answers range queries as a sorted array does", () => {
-    fc.assert(
+  test("answers range queries as a sorted array does", async () => {
+    await fc.assert(
       fc.property(keys, key, key, (all, from, to) => {
         const model = new Map(all.map((one, i) => [one, i]));
         const entries = inOrder(model.keys()).map((one): [Key, number] => [one, model.get(one)!]);
@@ -111,10 +111,10 @@ describe("SharedMap", () => {
 });
 
 describe("SharedSet", () => {
-  test("has the members, order and operations of a Set", () => {
+  test("has the members, order and operations of a Set", async () => {
     const operations = ["union", "intersection", "difference", "symmetricDifference"] as const;
     const predicates = ["isSubsetOf", "isSupersetOf", "isDisjointFrom"] as const;
-    fc.assert(
+    await fc.assert(
       fc.property(keys, keys, fc.nat(5), (members, others, shared) => {
         const model = new Set(members);
         const set = copyOf(SharedSet.from(members));
@@ -140,8 +140,8 @@ describe("SharedSet", () => {
       expect(() => SharedSet.from([1])[name]([1] as never)).toThrow(TypeError);
   });
 
-  test("answers range queries as a sorted array does", () => {
-    fc.assert(
+  test("answers range queries as a sorted array does", async () => {
+    await fc.assert(
       fc.property(keys, key, key, (members, from, to) => {
         const model = inOrder(new Set(members));
         const set = copyOf(SharedSet.from(members, { sorted: true }));
@@ -181,9 +181,9 @@ describe("SharedList", () => {
     expect([[1], [2]].map(SharedList.from).map(list => list.at(0))).toEqual([1, 2]);
   });
 
-  test("has the elements, indexes and slices of an array", () => {
+  test("has the elements, indexes and slices of an array", async () => {
     const index = fc.oneof(fc.integer({ min: -25, max: 25 }), fc.double(), fc.constant(undefined));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.jsonValue(), { maxLength: 20 }), index, index, (elements, a, b) => {
         const model = copyOf(elements);
         const list = copyOf(SharedList.from(elements));

@@ -111,7 +111,7 @@ describe("JSON", () => {
     expect(JSON.stringify(SharedMap.from([["__proto__", new Set([1n])]]))).toBe('{"__proto__":[1]}');
   });
 
-  test("is what the command line prints", () => {
+  test("is what the command line prints", async () => {
     const error = new AggregateError([new Error("a")], "b", { cause: 1n });
     const special = fc.constantFrom<unknown>(
       ...[error, /a/g, new Date(0), new Date(Number.NaN), new URL("a:b"), Symbol.for("a"), Object(1n), undefined],
@@ -136,7 +136,7 @@ describe("JSON", () => {
         if (typeof part !== "number") return part;
         return /^-?\d+$/.test(context!.source) && context!.source !== String(part) ? BigInt(context!.source) : part + 0;
       });
-    fc.assert(
+    await fc.assert(
       fc.property(value, value => {
         const list = SharedList.from([value]);
         expect(parse(JSON.stringify(list))).toEqual(parse(toJson(list)));

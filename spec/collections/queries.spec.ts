@@ -49,8 +49,8 @@ function page<T>(all: T[], { reverse = false, offset = 0, limit = Infinity }: Ra
 }
 
 describe("array keys", () => {
-  test("are equal if their elements are", () => {
-    fc.assert(
+  test("are equal if their elements are", async () => {
+    await fc.assert(
       fc.property(keys, keys, fc.boolean(), (all, others, sorted) => {
         const entries = all.map((one, i) => [one, { i }] as const);
         const map = copyOf(SharedMap.from(entries, { sorted }));
@@ -73,9 +73,9 @@ describe("array keys", () => {
     );
   });
 
-  test("are compared by their elements in set operations, also with those of a Set", () => {
+  test("are compared by their elements in set operations, also with those of a Set", async () => {
     const few = fc.array(fc.oneof(common, fc.array(fc.constantFrom("a", 1, 1n), { maxLength: 2 })), { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(few, few, (left, right) => {
         const set = SharedSet.from<Key>(left);
         const [a, b] = [new Set(left.map(identityOf)), new Set(right.map(identityOf))];
@@ -134,10 +134,10 @@ describe("array keys", () => {
 });
 
 describe("ordered queries", () => {
-  test("select, count and page as a sorted array does", () => {
+  test("select, count and page as a sorted array does", async () => {
     const bound = fc.option(key, { nil: undefined });
     const prefix: fc.Arbitrary<string | readonly ScalarKey[]> = fc.oneof(array, fc.constantFrom("", "a"));
-    fc.assert(
+    await fc.assert(
       fc.property(keys, bound, bound, prefix, options, (all, from, to, prefix, options) => {
         const model = distinct(all).sort(order);
         const set = copyOf(SharedSet.from(all, { sorted: true }));

@@ -31,8 +31,8 @@ describe("compact rows", () => {
     for (const [i, read] of list.values().toArray().entries()) expectSame(read, copyOf(create(i)));
   });
 
-  test("any row and each of its properties read the same as from a message", () => {
-    fc.assert(
+  test("any row and each of its properties read the same as from a message", async () => {
+    await fc.assert(
       fc.property(row, create => {
         const list = SharedList.from<unknown>([create(), create()]);
         const expected = copyOf(create());

@@ -43,7 +43,7 @@ class User {
   }
 
   async nextStep(): Promise<void> {
-    for (const { steps } = this; this.steps === steps && !this.#hasEnded; ) await Bun.sleep(1);
+    for (const { steps } = this; this.steps === steps && !this.#hasEnded;) await Bun.sleep(1);
     expect(this.#hasEnded).toBe(false);
   }
 
@@ -64,7 +64,7 @@ test(
     const readers = READERS.map(start);
     const updaters = UPDATERS.map(start);
     const killed: User[] = [];
-    for (const end = performance.now() + SECONDS * 1000; killed.length === 0 || performance.now() < end; ) {
+    for (const end = performance.now() + SECONDS * 1000; killed.length === 0 || performance.now() < end;) {
       const i = random(updaters.length);
       await updaters[i]!.nextStep();
       await Bun.sleep(random(150));

@@ -51,32 +51,32 @@ describe("whole values", () => {
     }
   });
 
-  test("any value survives, also when it is read by generated code", () => {
-    fc.assert(
+  test("any value survives, also when it is read by generated code", async () => {
+    await fc.assert(
       fc.property(anything, value => expectRoundTrip(value)),
       runs,
     );
-    fc.assert(
+    await fc.assert(
       fc.property(plain, value => expectRoundTrip(value, 70)),
       { numRuns: scaled(40, 1000) },
     );
   });
 
-  test("arbitrary field values round-trip through inlined code", () => {
+  test("arbitrary field values round-trip through inlined code", async () => {
     inlineShapesOf({ first: 0, second: 0, third: 0 });
     const field = fc.oneof(
       plain,
       fc.string({ maxLength: 200, size: "max" }),
       fc.integer({ min: -40_000, max: 40_000 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(field, field, field, (first, second, third) => expectRoundTrip({ first, second, third }, 55)),
       { numRuns: scaled(30, 1000) },
     );
   });
 
-  test("any graph survives", () => {
-    fc.assert(
+  test("any graph survives", async () => {
+    await fc.assert(
       fc.property(graph, recipe => expectRoundTrip(recipe.build(), 2)),
       runs,
     );
@@ -170,8 +170,8 @@ describe("whole values", () => {
 });
 
 describe("paths", () => {
-  test("getIn reaches every part", () => {
-    fc.assert(
+  test("getIn reaches every part", async () => {
+    await fc.assert(
       fc.property(anything, value => {
         const list = SharedList.from<unknown>([value, value]);
         for (const [path, part] of partsOf(copyOf(value))) {

@@ -80,7 +80,7 @@ function missingKeys({ steps }: History, entries: [Key, unknown][]): Key[] {
 describe("every version of a random history", () => {
   const runs = { numRuns: scaled(25, 400) };
 
-  test("of a SharedMap matches a Map with the same changes", () => {
+  test("of a SharedMap matches a Map with the same changes", async () => {
     const store = freshStore({ capacity: "64MiB" });
     const property = fc.property(history, given => {
       const from = (entries: [Key, unknown][]) => SharedMap.from(entries, { sorted: given.sorted });
@@ -97,10 +97,10 @@ describe("every version of a random history", () => {
         expect(map.count(2, "key 3")).toBe(inRange.length);
       }
     });
-    fc.assert(property, runs);
+    await fc.assert(property, runs);
   }, 120_000);
 
-  test("of a SharedSet matches a Set with the same changes", () => {
+  test("of a SharedSet matches a Set with the same changes", async () => {
     const store = freshStore({ capacity: "64MiB" });
     const padding = Array.from({ length: 500 }, (_, i) => `padding ${i}`);
     const property = fc.property(history, given => {
@@ -114,7 +114,7 @@ describe("every version of a random history", () => {
         expect(missingKeys(given, entries).filter(one => set.has(one))).toEqual([]);
       }
     });
-    fc.assert(property, runs);
+    await fc.assert(property, runs);
   }, 120_000);
 });
 

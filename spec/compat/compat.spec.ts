@@ -136,7 +136,7 @@ describe.each(RELEASES.map(release => [release.name, release] as const))("stores
 test("several processes can open a store of the first release at once: one converts it while the others wait", async () => {
   const children = Array.from({ length: 4 }, () =>
     startProcess(async ({ plasmid, say, hear }, directory) => {
-      for (say("ready"); await hear(); ) {
+      for (say("ready"); await hear();) {
         using store = plasmid.Store.open("killed", { directory });
         store.check();
         say(store.peek("twice"));

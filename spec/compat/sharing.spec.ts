@@ -190,7 +190,7 @@ describe.skipIf(!release.runs)("beside release 0.8", () => {
     const old = await startApp();
     await old.evaluate("store.close()");
     const looker = startProcess(({ plasmid, say }, directory) => {
-      for (say("ready"); ; ) {
+      for (say("ready"); ;) {
         try {
           plasmid.Store.open("app", { directory, convert: false });
         } catch {}
@@ -213,7 +213,7 @@ describe.skipIf(!release.runs)("beside release 0.8", () => {
     const old = startOld();
     const own = Array.from({ length: 3 }, () =>
       startProcess(async ({ plasmid, say, hear }, directory) => {
-        for (say("ready"); await hear(); ) {
+        for (say("ready"); await hear();) {
           try {
             using _ = plasmid.Store.open("app", { directory });
             say("open");

@@ -70,10 +70,10 @@ describe("a key given as text", () => {
   });
 });
 
-test("the JSON of a collection is that of a Map, Set or Array", () => {
+test("the JSON of a collection is that of a Map, Set or Array", async () => {
   const key = fc.oneof(fc.string(), fc.integer(), fc.bigInt(), fc.constantFrom(2n ** 64n, String(2n ** 64n)));
   const value = fc.oneof(fc.jsonValue({ maxDepth: 2 }), fc.bigInt(), fc.date(), fc.constant(undefined));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(key, value), { maxLength: 4 }), entries => {
       const [keys, values] = [entries.map(([key]) => key), entries.map(([, value]) => value)];
       for (const [shared, ordinary] of [

@@ -57,7 +57,7 @@ test.each<[string, string | Uint8Array]>([
 test("any cells read back unchanged, with every delimiter", async () => {
   const cell = fc.string({ unit: fc.constantFrom(...'x😀 ",;|\t\n') });
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.tuple(cell, cell)), fc.constantFrom(...",;|\t"), async (pairs, delimiter) => {
+    fc.property(fc.array(fc.tuple(cell, cell)), fc.constantFrom(...",;|\t"), async (pairs, delimiter) => {
       const quote = (text: string) =>
         /["\n]/.test(text) || text.includes(delimiter) ? `"${text.replaceAll('"', '""')}"` : text;
       const rows = [["a", "id", "__proto__"], ...pairs.map(([a, b]) => [a, "1", b])];
@@ -431,7 +431,7 @@ test("a merge is refused if columns would lose their types", async () => {
   await expect(merge(`k,n\n${keys.join(",2\n")},2`, KEYED, sparse)).rejects.toThrow("n:number");
 });
 
-test("rows, lines and errors don't depend on where the text is cut", () => {
+test("rows, lines and errors don't depend on where the text is cut", async () => {
   const outcomeOf = (pieces: string[], isSpaced: boolean) => {
     const reader = new RowReader({ delimiter: ",", hasQuotes: true, isSpaced, firstLine: 1 }, String);
     try {
@@ -441,7 +441,7 @@ test("rows, lines and errors don't depend on where the text is cut", () => {
     }
   };
   const piece = fc.string({ unit: fc.constantFrom(...'x,"" \n\r'), maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece), fc.boolean(), (pieces, isSpaced) => {
       expect(outcomeOf(pieces, isSpaced)).toEqual(outcomeOf([pieces.join("")], isSpaced));
     }),

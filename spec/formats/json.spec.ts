@@ -115,7 +115,7 @@ describe("nesting", () => {
   });
 });
 
-test("JsonParser accepts the same inputs as JSON.parse, with the same values", () => {
+test("JsonParser accepts the same inputs as JSON.parse, with the same values", async () => {
   const edit = fc.tuple(fc.nat(), fc.nat(2), fc.constantFrom("", ...'[]{},:"\\ \t\n\v01-+.eEun/\0é'));
   const outcome = (parse: () => unknown) => {
     try {
@@ -124,7 +124,7 @@ test("JsonParser accepts the same inputs as JSON.parse, with the same values", (
       return (error as Error).name;
     }
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.json({ stringUnit: "binary" }), fc.array(edit, { maxLength: 2 }), (valid, edits) => {
       const text = edits.reduce((text, [seed, removed, added]) => {
         const at = seed % (text.length + 1);

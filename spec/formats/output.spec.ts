@@ -151,9 +151,9 @@ describe("a table", () => {
   });
 });
 
-test("timestamps agree with Date and Temporal", () => {
+test("timestamps agree with Date and Temporal", async () => {
   const limit = 8_640_000_000_000_000_000_000n;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.bigInt(-limit, limit), ns => {
       expect(Temporal.Instant.from(timestampOf(ns, 3, true).text).epochNanoseconds).toBe(ns);
       const ms = ns / 1_000_000n;
@@ -194,8 +194,8 @@ describe("JSON", () => {
     }
   });
 
-  test("of plain values is formatted like JSON.stringify", () => {
-    fc.assert(
+  test("of plain values is formatted like JSON.stringify", async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), fc.constantFrom(0, 2), (json, indent) => {
         const value = JSON.parse(JSON.stringify(json), (_, part) =>
           typeof part === "number" ? part % 1e9 || 1 : part,

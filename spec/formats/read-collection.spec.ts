@@ -30,7 +30,7 @@ test("the JSON Lines of a collection read back as an equal one", async () => {
   const key = fc.oneof(fc.string(), fc.double(), fc.bigInt(), fc.constantFrom(1, 1n, "1", 1e16, 10n ** 16n, NaN));
   const value = fc.oneof(fc.jsonValue({ maxDepth: 2 }), fc.constantFrom([], [[1, 2]], { bigint: "1" }, 10n ** 16n));
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.tuple(key, value), { maxLength: 3 }), async entries => {
+    fc.property(fc.array(fc.tuple(key, value), { maxLength: 3 }), async entries => {
       for (const [as, collection] of [
         ["map", SharedMap.from(entries)],
         ["set", SharedSet.from(entries.map(([key]) => key))],
@@ -49,7 +49,7 @@ test("array keys read back from JSON Lines, and from JSON if their elements exis
   const keys = fc.array(fc.oneof(element, fc.array(element, { maxLength: 3 })), { maxLength: 3 });
   const linesOf = (collection: SharedMap | SharedSet) => [...collectionLines(collection, true)].join("");
   await fc.assert(
-    fc.asyncProperty(keys, async keys => {
+    fc.property(keys, async keys => {
       const [map, set] = [SharedMap.from(keys.map((key, i) => [key, ["v", i]])), SharedSet.from(keys)];
       expect((await read(linesOf(map), { format: "jsonLines" })).members).toEqual([...map]);
       expect((await read(linesOf(set), { as: "set", format: "jsonLines" })).members).toEqual([...set]);

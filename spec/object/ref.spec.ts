@@ -4,8 +4,8 @@ import fc from "../support/fast-check.ts";
 
 const word = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 });
 
-test("a ref survives conversion to a string and back", () => {
-  fc.assert(
+test("a ref survives conversion to a string and back", async () => {
+  await fc.assert(
     fc.property(word, word, word, word, word, (slot, a, b, c, d) => {
       const ref = new ObjectRef(slot, a, b, c, d, null, null);
       const back = ObjectRef.parse(ref.toString());

@@ -121,7 +121,7 @@ pythonTest(
   "generated collections hold the same keys, values and parts as plain data",
   seeded(49, async seed => {
     const numRuns = scaled(60, 600);
-    const sources = fc.sample(fc.array(fc.tuple(key, value), { maxLength: 30, size: "max" }), { seed, numRuns });
+    const sources = await fc.sample(fc.array(fc.tuple(key, value), { maxLength: 30, size: "max" }), { seed, numRuns });
     expect(await inPython<unknown>(sources.map(inAllForms), CHECK_ENTRIES, freshStore({ capacity: "256MiB" }))).toBe(
       numRuns,
     );
@@ -159,7 +159,10 @@ pythonTest(
       minLength: 10,
     });
     const numRuns = scaled(20, 100);
-    const samples = fc.sample(fc.tuple(fc.array(key, { maxLength: 40, size: "max" }), queries), { seed, numRuns });
+    const samples = await fc.sample(fc.tuple(fc.array(key, { maxLength: 40, size: "max" }), queries), {
+      seed,
+      numRuns,
+    });
     const cases = samples.flatMap(([keys, queries]) =>
       [
         SharedMap.from(new Map(keys.map((key, i) => [key, i])), { sorted: true }),

@@ -52,7 +52,8 @@ pythonTest(
     const histories = fc.tuple(fc.boolean(), keys, fc.array(fc.tuple(fc.boolean(), keys), { maxLength: 6 }));
     let serial = 0;
     const entriesOf = (all: Key[]) => all.map(one => [one, product(serial++)] as const);
-    const cases = fc.sample(histories, { seed, numRuns: scaled(40, 400) }).flatMap(([sorted, first, steps]) => {
+    const samples = await fc.sample(histories, { seed, numRuns: scaled(40, 400) });
+    const cases = samples.flatMap(([sorted, first, steps]) => {
       const maps = layersOf<SharedMap>(
         SharedMap.from(entriesOf(first), { sorted }),
         ...steps.map(

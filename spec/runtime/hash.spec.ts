@@ -23,7 +23,7 @@ test.each([
   for (const [, input, expected] of rows) expect(hashesOf(hashes, JSON.parse(input!))).toEqual(expected!.split(" | "));
 });
 
-test("both implementations agree on any string, bytes and seed", () => {
+test("both implementations agree on any string, bytes and seed", async () => {
   const units = fc.integer({ min: 0, max: 0xffff }).map(unit => String.fromCharCode(unit));
   const sizes = { maxLength: 400, size: "max" } as const;
   const inputs = fc.oneof(
@@ -31,7 +31,7 @@ test("both implementations agree on any string, bytes and seed", () => {
     fc.string({ unit: units, ...sizes }),
     fc.uint8Array(sizes).map(bytes => bytes.subarray(1)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(inputs, fc.bigInt(0n, 2n ** 64n - 1n), (data, seed) => {
       expect(hashesOf(forNode, data)).toEqual(hashesOf(forBun, data));
       expect(forNode.xxHash64(data, seed)).toBe(forBun.xxHash64(data, seed));

@@ -218,11 +218,11 @@ test("whatever happens between the steps of a save, each message that stays in t
     expect(found).toEqual(expect.arrayContaining([...staying]));
     for (const { failure } of await messagesIn(next, "failed")) expect(failure?.source).toBe("jobs");
   };
-  const property = fc.asyncProperty(fc.array(acts, { minLength: 40, maxLength: 40 }), run);
+  const property = fc.property(fc.array(acts, { minLength: 40, maxLength: 40 }), run);
   const reset = () => {
     for (const name of ["jobs", "failed"]) Channel.destroy(store, name);
   };
-  await fc.assert(property.afterEach(reset), { numRuns: scaled(10, 200) });
+  await fc.assert(property, { numRuns: scaled(10, 200), plugins: [fc.afterEach(reset)] });
 });
 
 /** Fails and requeues all jobs, forever. */

@@ -183,7 +183,7 @@ test("small records of every size have standard headers, and keep their pins", a
   await save(from, file);
   const bytes = readFileSync(file);
   const headers: Record<string, number>[] = [];
-  for (let at = START.length; at < bytes.length; ) {
+  for (let at = START.length; at < bytes.length;) {
     const header = bytes.subarray(at + 4, at + 4 + bytes.readUInt32LE(at));
     headers.push(decode(header) as never);
     expect(Buffer.from(encode(headers.at(-1), { standard: true }))).toEqual(header);

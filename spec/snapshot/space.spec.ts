@@ -78,7 +78,7 @@ test("a load that is repeatedly aborted and resumed loads each pinned or evictab
   for (let i = 0; i < 1500; i++) from.put(i % 3 === 0 ? [shared, from.put(i)] : i, { name: `e${i}`, pin: false });
   await save(from, path.file);
   const seen: string[] = [];
-  for (let isDone = false; !isDone; ) {
+  for (let isDone = false; !isDone;) {
     const stop = new AbortController();
     const options = {
       once: true,

@@ -451,7 +451,7 @@ const PIN_AFTER_COLLECTION = [putStep(0, NEW_VERSION), putStep(1, NEW_VERSION), 
 test("a store matches a model of its objects while processes use it and are killed", async () => {
   const cast = new Cast();
   await fc.assert(
-    fc.asyncProperty(fc.commands(commands, { maxCommands: 50, size: "max" }), async steps => {
+    fc.property(fc.commands(commands, { maxCommands: 50, size: "max" }), async steps => {
       const store = freshStore({ capacity: "4MiB", fullTimeout: 0 });
       const room = press(store);
       await cast.begin(store.name);

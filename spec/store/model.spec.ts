@@ -276,9 +276,9 @@ const commands = [
   fc.constant(step("check", (_, store) => store.check())),
 ];
 
-test("after any sequence of calls, a store has the objects, names and pins of a simple model", () => {
+test("after any sequence of calls, a store has the objects, names and pins of a simple model", async () => {
   const runs = repetitions(scaled(10, 60));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.commands(commands, { maxCommands: 80, size: "max" }), steps => {
       const store = freshStore({ capacity: "64MiB" });
       const model = new Model();

@@ -54,7 +54,7 @@ for (const [what, value] of values) {
   });
 }
 
-test("any value that can be encoded comes back unchanged", () => {
+test("any value that can be encoded comes back unchanged", async () => {
   const store = freshStore();
   const anything = fc.anything({
     withBigInt: true,
@@ -63,7 +63,7 @@ test("any value that can be encoded comes back unchanged", () => {
     withSet: true,
     withTypedArray: true,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(anything, value => {
       const clone = structuredClone(value);
       // The matcher treats two invalid dates, or two arrays with NaN in them, as different.

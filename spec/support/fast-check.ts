@@ -1,5 +1,5 @@
 /** fast-check with the seed of this run. By itself it prints its seed only for a failed assertion, not after a timeout or a crash. */
-import fastCheck from "fast-check";
+import * as fastCheck from "fast-check";
 import { SEED } from "./random.ts";
 
 fastCheck.configureGlobal({ seed: SEED });
@@ -7,10 +7,10 @@ fastCheck.configureGlobal({ seed: SEED });
 /** Set by `verify:properties --runs`. A global setting would not override the numbers of the tests. */
 const numRuns = Number(process.env.PLASMID_TEST_RUNS);
 
-const assert = <T>(property: fastCheck.IRawProperty<T>, parameters?: fastCheck.Parameters<T>) =>
+const assert = <T>(property: fastCheck.Property<T>, parameters?: fastCheck.Parameters<T>) =>
   fastCheck.assert(property, { ...parameters, numRuns });
 
-const fc: typeof fastCheck = numRuns > 0 ? { ...fastCheck, assert: assert as typeof fastCheck.assert } : fastCheck;
+const fc: typeof fastCheck = numRuns > 0 ? { ...fastCheck, assert } : fastCheck;
 
 declare namespace fc {
   type Arbitrary<T> = fastCheck.Arbitrary<T>;

@@ -14,7 +14,7 @@ const number64 = fc.oneof(
   fc.constantFrom(0n, 1n, -1n, 2n ** 63n - 1n, -(2n ** 63n)),
 );
 
-test("a counter behaves like a signed 64-bit integer", () => {
+test("a counter behaves like a signed 64-bit integer", async () => {
   const store = freshStore();
   let made = 0;
   const step = fc.oneof(
@@ -22,7 +22,7 @@ test("a counter behaves like a signed 64-bit integer", () => {
     fc.record({ expected: fc.option(number64, { nil: undefined }), set: number64 }),
     fc.constant({ open: true }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), steps => {
       const name = `n${made++}`;
       let counter = new Counter(store, name);
@@ -56,7 +56,7 @@ test("no increment is lost when several threads use one counter", async () => {
         const hits = new Counter(plasmid.Store.open(name, { directory }), "hits");
         for (let i = 0; i < count; i++) {
           hits.add();
-          for (let old = hits.value; !hits.compareAndSet(old, old + 1n); ) old = hits.value;
+          for (let old = hits.value; !hits.compareAndSet(old, old + 1n);) old = hits.value;
         }
         say("done");
       },

@@ -155,19 +155,15 @@ const STOPPED_HEIR: { who: number; act: Act }[] = [
 
 test("permits are granted in order, whichever processes are killed or stopped", async () => {
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(step, { minLength: 5, maxLength: 25 }),
-      fc.constantFrom(1, 1, 2),
-      async (steps, permits) => {
-        const run = new Run(freshStore(), permits);
-        await run.begin();
-        try {
-          for (const { who, act } of steps) await run.does(who, act);
-        } finally {
-          run.end();
-        }
-      },
-    ),
+    fc.property(fc.array(step, { minLength: 5, maxLength: 25 }), fc.constantFrom(1, 1, 2), async (steps, permits) => {
+      const run = new Run(freshStore(), permits);
+      await run.begin();
+      try {
+        for (const { who, act } of steps) await run.does(who, act);
+      } finally {
+        run.end();
+      }
+    }),
     { numRuns: scaled(4, 12), endOnFailure: true, examples: [[STOPPED_HEIR, 1]] },
   );
   // `cleanUpAfterEach` cannot kill processes that have not started yet.

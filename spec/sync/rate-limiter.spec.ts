@@ -5,7 +5,7 @@ import fc from "../support/fast-check.ts";
 
 cleanUpAfterEach();
 
-test("each key has its own limit, counted over all users of the store", () => {
+test("each key has its own limit, counted over all users of the store", async () => {
   const store = freshStore();
   let made = 0;
   // The window is so long that no use expires during the test.
@@ -14,7 +14,7 @@ test("each key has its own limit, counted over all users of the store", () => {
     uses: fc.integer({ min: 1, max: 5 }),
     resets: fc.nat(7).map(n => n === 7),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(uses, { maxLength: 40 }), fc.integer({ min: 5, max: 30 }), (steps, limit) => {
       const name = `api${made++}`;
       const options = { limit, window: "7d", keys: 16 };

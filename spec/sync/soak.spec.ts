@@ -77,7 +77,7 @@ test(
     const ends = children.map(listen);
     const counted = new Counter(store, "counted");
     let kills = 0;
-    for (const end = performance.now() + SECONDS * 1000; performance.now() < end; ) {
+    for (const end = performance.now() + SECONDS * 1000; performance.now() < end;) {
       await Bun.sleep(random(200));
       const i = random(PROCESSES);
       const before = counted.value;

@@ -220,7 +220,7 @@ export const span = task(import.meta, "span", async (ms: number) => {
   return [from, performance.timeOrigin + performance.now()] as const;
 });
 export const busy = task(import.meta, "busy", (ms: number) => {
-  for (const end = performance.now() + ms; performance.now() < end; );
+  for (const end = performance.now() + ms; performance.now() < end;);
   return process.pid;
 });
 /** Blocks its thread until the file exists, without telling the host. */

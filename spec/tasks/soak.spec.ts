@@ -88,7 +88,7 @@ async function disturbFor(seconds: number, random: Random, disturb: () => Promis
 /** Waits until no process holds an object of the store. */
 async function checkLeftovers(store: Store, directory: string): Promise<void> {
   // A waiting process looks for dead ones.
-  for (const end = performance.now() + END_MS; heldCount(store) > 0 && performance.now() < end; )
+  for (const end = performance.now() + END_MS; heldCount(store) > 0 && performance.now() < end;)
     await store.wait(["nothing"], { timeout: 200 });
   expect(heldCount(store)).toBe(0);
   store.check();

@@ -63,14 +63,14 @@ function sliced(value: Nested<number>, ranges: readonly Range[]): Nested<number>
     .map(row => sliced(row, rest));
 }
 
-test("sliced and transposed views agree with nested arrays", () => {
+test("sliced and transposed views agree with nested arrays", async () => {
   const range = fc.oneof(
     fc.constant(null),
     fc.integer({ min: -1, max: 0 }),
     fc.tuple(fc.integer({ min: -5, max: 5 }), fc.integer({ min: -5, max: 5 }), fc.integer({ min: 1, max: 3 })),
   );
   const shape = fc.array(fc.integer({ min: 1, max: 5 }), { minLength: 1, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(shape, fc.array(range, { maxLength: 4 }), fc.boolean(), (shape, ranges, turned) => {
       const whole = turned ? counted(...shape).transpose() : counted(...shape);
       const some = ranges.slice(0, shape.length);
@@ -95,11 +95,11 @@ test("a copy keeps the class of its bytes, whatever the layout", () => {
   }
 });
 
-test("a copy has the bytes of a view's elements, for each element type and layout", () => {
+test("a copy has the bytes of a view's elements, for each element type and layout", async () => {
   const type = fc.constantFrom(...DTYPES.map(arrayOf), Uint8ClampedArray);
   // Lengths on both sides of those at which the method of copying changes.
   const axis = fc.record({ length: fc.constantFrom(1, 2, 3, 7, 8, 16, 33), gap: fc.nat(2), step: fc.nat(2) });
-  fc.assert(
+  await fc.assert(
     fc.property(type, fc.array(axis, { minLength: 1, maxLength: 3 }), fc.boolean(), (type, axes, turned) => {
       const [shape, strides] = [axes.map(({ length }) => length), [] as number[]];
       let span = 1;
@@ -140,10 +140,10 @@ test("the copy of a Tensor over a Buffer has its own elements", () => {
   expect([...copy.data]).toEqual([1, 2, 3, 4]);
 });
 
-test("a reshaped view has the same elements in order, or is refused", () => {
+test("a reshaped view has the same elements in order, or is refused", async () => {
   const lengths = fc.array(fc.constantFrom(1, 2, 3, 4, 6), { minLength: 1, maxLength: 4 });
   let [views, refused] = [0, 0];
-  fc.assert(
+  await fc.assert(
     fc.property(lengths, lengths, fc.boolean(), (from, to, turned) => {
       const size = (shape: number[]) => shape.reduce((a, b) => a * b, 1);
       // Both shapes consist of the lengths in `from` and `to`.

@@ -185,7 +185,7 @@ function fifo(write: (fd: number, view: Bytes, done: (error?: unknown) => void) 
       // Reads on this thread, because the writes occupy the thread pool.
       async receive() {
         const chunks: Buffer[] = [];
-        for (let length = -1; length !== 0; ) {
+        for (let length = -1; length !== 0;) {
           const chunk = Buffer.allocUnsafe(64 * KiB);
           try {
             length = fs.readSync(reader, chunk);

@@ -57,7 +57,7 @@ export class Expirations {
     let time = Infinity;
     for (const slot of slots) {
       const head = this.#invalidations.tagIndexOf(slot);
-      for (let sequence = head === undefined ? 0n : Atomics.load(words, head); sequence > since; ) {
+      for (let sequence = head === undefined ? 0n : Atomics.load(words, head); sequence > since;) {
         const at = this.#recordOf(sequence);
         const previous = Atomics.load(words, at + Field.PREVIOUS);
         time = Math.min(time, Number(Atomics.load(words, at + Field.TIME)));

@@ -205,7 +205,7 @@ export class Invalidations {
   }
 
   #raise(at: number, number: bigint): void {
-    for (let now = Atomics.load(this.#words, at); now < number; ) {
+    for (let now = Atomics.load(this.#words, at); now < number;) {
       const seen = Atomics.compareExchange(this.#words, at, now, number);
       if (seen === now) break;
       now = seen;

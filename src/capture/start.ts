@@ -290,7 +290,7 @@ export function isPrivate(directory: string): boolean {
     const real = realpathSync(directory);
     const { uid, mode } = lstatSync(real);
     if (uid !== own || (mode & 0o077) !== 0) return false;
-    for (let parent = real; parent !== "/"; ) {
+    for (let parent = real; parent !== "/";) {
       parent = parent.slice(0, parent.lastIndexOf("/")) || "/";
       const { uid, mode } = lstatSync(parent);
       const isSticky = (mode & 0o1000) !== 0;

@@ -202,7 +202,7 @@ export class Inbox {
   // Spins briefly, and returns whether a message arrived. This spares the sender an expensive wake-up.
   #spinForMessage(): boolean {
     if (!this.#spins || this.#fansOut || this.#isEnded || this.#isStopped) return false;
-    for (const end = now() + SPIN_MS; now() < end; ) if (this.#calls.hasReadyMessage) return true;
+    for (const end = now() + SPIN_MS; now() < end;) if (this.#calls.hasReadyMessage) return true;
     this.#spins = false;
     return false;
   }

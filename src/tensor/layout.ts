@@ -76,7 +76,7 @@ export function reshaped(
   const axes = shape.flatMap((length, axis) => (length === 1 ? [] : [{ length, stride: strides[axis]! }]));
   const result = new Array<number>(to.length).fill(1);
   let from = 0;
-  for (let axis = 0; axis < to.length; ) {
+  for (let axis = 0; axis < to.length;) {
     // Find the smallest group of old axes and the smallest group of new axes that cover the same number of elements.
     const first = axis;
     const start = from;

@@ -32,7 +32,7 @@ respond("ready");
 for await (const { operation, fromNs, untilNs } of requests<CrowdWindow>()) {
   Bun.sleepSync(Math.max(0, (fromNs - nowNs()) / 1e6));
   const result: CrowdResult = { calls: 0, longestNs: 0 };
-  for (let at = nowNs(); at < untilNs; ) {
+  for (let at = nowNs(); at < untilNs;) {
     OPERATIONS[operation](result.calls++);
     const end = nowNs();
     result.longestNs = Math.max(result.longestNs, end - at);

@@ -30,7 +30,7 @@ const transports: Record<typeof transport, () => Receive> = {
     return ({ count, bytes }) => {
       const message = new Uint8Array(bytes);
       for (let i = 0; i < count; i++) {
-        for (let read = 0; read < bytes; ) read += readSync(fd, message, read, bytes - read, null);
+        for (let read = 0; read < bytes;) read += readSync(fd, message, read, bytes - read, null);
         check(message);
       }
     };

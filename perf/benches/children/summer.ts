@@ -21,7 +21,7 @@ function timed<T>(work: () => T): [number, T] {
 function readWhole(path: string): Float64Array {
   const fd = openSync(path, "r");
   const bytes = Buffer.allocUnsafeSlow(fstatSync(fd).size);
-  for (let at = 0; at < bytes.length; ) at += readSync(fd, bytes, at, Math.min(bytes.length - at, 2 ** 30), at);
+  for (let at = 0; at < bytes.length;) at += readSync(fd, bytes, at, Math.min(bytes.length - at, 2 ** 30), at);
   closeSync(fd);
   return new Float64Array(bytes.buffer);
 }

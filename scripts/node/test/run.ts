@@ -20,7 +20,7 @@ let passCount = 0;
 let hasFailed = false;
 
 function print(text: string): void {
-  for (let bytes = Buffer.from(`${text}\n`); bytes.length > 0; ) {
+  for (let bytes = Buffer.from(`${text}\n`); bytes.length > 0;) {
     try {
       bytes = bytes.subarray(writeSync(2, bytes));
     } catch {

@@ -50,7 +50,7 @@ test.each([
   ["redis+sentinel://one/main?timeout=1", "unknown query parameters (timeout)"],
 ])("%s is refused", (url, message) => expect(() => parseDirectoryUrl(url)).toThrow(message));
 
-test("no error or label contains a part of a password that is not percent-encoded", () => {
+test("no error or label contains a part of a password that is not percent-encoded", async () => {
   const password = fc.string({ unit: fc.constantFrom(..."ZZ1@:/#?%=&,") });
   const place = fc.constantFrom(
     "redis://user:$@host/0",
@@ -68,7 +68,7 @@ test("no error or label contains a part of a password that is not percent-encode
       return Bun.inspect((error as Error).message);
     }
   };
-  fc.assert(
+  await fc.assert(
     fc.property(password, place, (password, place) => {
       expect(String(shown(place.replace("$", () => password)))).not.toContain("Z");
     }),

@@ -2,11 +2,11 @@ import { expect, test } from "bun:test";
 import { CounterWindow } from "../../../src/cluster/link/logins.ts";
 import fc from "../../support/fast-check.ts";
 
-test("a window of 1,024 counters accepts each counter exactly once", () => {
+test("a window of 1,024 counters accepts each counter exactly once", async () => {
   const steps = fc.array(fc.oneof(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 5000 })), {
     maxLength: 400,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, counters => {
       const window = new CounterWindow();
       const seen = new Set<number>();

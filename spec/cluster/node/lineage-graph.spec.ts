@@ -56,9 +56,9 @@ test("a full graph drops its oldest entries, and remembers why", () => {
   expect(graph.accepts(30_000, 1)).toBe(false);
 });
 
-test("exactly the tasks that a referenced result depends on are kept", () => {
+test("exactly the tasks that a referenced result depends on are kept", async () => {
   const step = fc.record({ inputs: fc.array(fc.nat(), { maxLength: 3 }), isDropped: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), steps => {
       const { graph, add, tasks } = newGraph();
       const inputs = steps.map((one, i) => (i === 0 ? [] : one.inputs.map(input => input % i)));

@@ -214,7 +214,7 @@ export function scenarioOf(random: Random): Scenario {
   }
 
   let at = 0;
-  for (let count = isShuffle ? 6 + 4 * nodes.length : pick(1, 3, 5, 8); calls.length < count; ) {
+  for (let count = isShuffle ? 6 + 4 * nodes.length : pick(1, 3, 5, 8); calls.length < count;) {
     const [owner, client] = isShuffle ? [0, 1] : [pick(...owners), isOtherClient!() ? 2 : 1];
     const earlier = [...calls.keys()].filter(i => calls[i]!.owner === owner && calls[i]!.client === client);
     const program = programOf(earlier);

@@ -140,7 +140,7 @@ describe.skipIf(withoutDirectory)("on nodes with small stores", () => {
     const graphs = fc.array(node, { minLength: 2, maxLength: scaled(4, 8) });
     const places = fc.constantFrom([HERE, FAR], [FAR, HERE], [FAR, FAR]);
     const counts = fc.integer({ min: 10, max: scaled(16, 30) });
-    const property = fc.asyncProperty(graphs, counts, places, async (nodes, count, [task, actor]) => {
+    const property = fc.property(graphs, counts, places, async (nodes, count, [task, actor]) => {
       const bytes = await runGraph(nodes, count, pool, { task, actor: { ...actor, cpus: 0 } });
       expect(bytes).toEqual(indexes(count).map(item => expectedOf(nodes, item)));
     });

@@ -24,13 +24,13 @@ describe("views and their buffers", () => {
     expect(back.bytes[15]).toBe(0x3f);
   });
 
-  test("a decoded view of any length keeps every bit and owns its memory", () => {
-    fc.assert(
+  test("a decoded view of any length keeps every bit and owns its memory", async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(...TYPED_ARRAYS),
         fc.nat(12),
         fc.nat(7),
-        fc.infiniteStream(fc.nat(255)),
+        fc.iterator(fc.nat(255), { minLength: Infinity }),
         (type, length, shift, bits) => {
           const { BYTES_PER_ELEMENT: width } = type as unknown as { BYTES_PER_ELEMENT: number };
           const bytes = Uint8Array.from(bits.take(length * width));
@@ -117,7 +117,7 @@ describe("views and their buffers", () => {
     }
   });
 
-  test("an array of views round-trips, including irregular elements and other references to the views", () => {
+  test("an array of views round-trips, including irregular elements and other references to the views", async () => {
     const kinds = [Float64Array, Uint8Array, BigInt64Array, Int16Array, Float32Array];
     const make = fc.constantFrom(...(kinds as unknown as ViewClass[])).chain(Kind => {
       const one = fc.array(fc.nat({ max: 3 }), { minLength: 1, maxLength: 4 });
@@ -126,7 +126,7 @@ describe("views and their buffers", () => {
         .map(all => all.map(from => new Kind(new ArrayBuffer(from.length * 8))));
     });
     const odd = fc.constantFrom("none", "again", "part", "buffer", "buffer first", "named", "kind", "empty", "number");
-    fc.assert(
+    await fc.assert(
       fc.property(make, odd, fc.nat(), fc.boolean(), (views, oddity, seed, distinct) => {
         if (distinct) for (const [i, { buffer }] of views.entries()) new Uint8Array(buffer as ArrayBuffer)[0] = i + 1;
         const at = seed % views.length;
@@ -170,14 +170,14 @@ describe("views and their buffers", () => {
     expect(ROUND(large.subarray(500, 510)).buffer.byteLength).toBe(10);
   });
 
-  test("any views on one buffer keep their bytes and share a buffer, in the message or out of band", () => {
+  test("any views on one buffer keep their bytes and share a buffer, in the message or out of band", async () => {
     const buffer = new Uint8Array(256).map((_, i) => i).buffer;
     const some = fc.tuple(
       fc.constantFrom<ViewClass[]>(Uint8Array, Int16Array, Float64Array, DataView, BigInt64Array),
       fc.nat(31),
       fc.nat(31),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(some, { maxLength: 6 }),
         fc.constantFrom(0, 40, Number.POSITIVE_INFINITY),
@@ -237,7 +237,7 @@ describe("views and their buffers", () => {
     expect(() => encode(value)).toThrow(EncodeError);
   });
 
-  test("views that extend their buffer's encoded range leave surrounding containers and large buffers intact", () => {
+  test("views that extend their buffer's encoded range leave surrounding containers and large buffers intact", async () => {
     const shared = new Uint8Array(80_000).map((_, i) => i % 251).buffer;
     const { value } = fc.letrec<{ value: unknown }>(tie => ({
       value: fc.oneof(
@@ -251,7 +251,7 @@ describe("views and their buffers", () => {
         fc.tuple(fc.string(), tie("value"), tie("value")).map(([key, a, b]) => new Map([[key, [a, b]]])),
       ),
     }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(value, { minLength: 2, maxLength: 5 }), values => {
         const buffers: Uint8Array[] = [];
         const message = encode(values, { buffers });

@@ -94,12 +94,12 @@ describe("several messages can share one list of buffers", () => {
     expect((decode(message, { buffers }) as unknown as typeof value)[1]).toEqual(value[1]);
   });
 
-  test("any views decode from a shared list, with any threshold", () => {
+  test("any views decode from a shared list, with any threshold", async () => {
     const pool = [600, 800, 5000].map(size => new Uint8Array(size).map((_, i) => i).buffer);
     const view = fc
       .tuple(fc.constantFrom(...pool), fc.nat(5))
       .map(([buffer, at]) => new Float64Array(buffer, at * 8, 60));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.array(view, { maxLength: 4 }), { maxLength: 4 }),
         fc.constantFrom(0, 480, 512),

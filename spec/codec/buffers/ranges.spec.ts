@@ -55,11 +55,11 @@ test("large parts of a buffer go out of band without a copy, and small parts wit
   expect(large.buffer).toBe(buffer);
 });
 
-test("any views of one buffer survive, still share one buffer, and make a message in proportion to their size", () => {
+test("any views of one buffer survive, still share one buffer, and make a message in proportion to their size", async () => {
   const buffer = new Uint8Array(100_000).map((_, i) => i * 31).buffer;
   const classes = [Uint8Array, Int16Array, Float32Array, BigUint64Array, DataView];
   const some = fc.tuple(fc.constantFrom<ViewClass[]>(...classes), fc.nat(12_499), fc.nat(300));
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(some, { minLength: 1, maxLength: 12 }),
       fc.constantFrom(0, 700, Number.POSITIVE_INFINITY),

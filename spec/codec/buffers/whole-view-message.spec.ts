@@ -7,8 +7,8 @@ import fc from "../../support/fast-check.ts";
 const encoder = new Encoder();
 const usual = new Encoder({ bufferThreshold: 1 });
 
-test("wholeViewMessage returns the bytes that an encoder writes for a real view", () => {
-  fc.assert(
+test("wholeViewMessage returns the bytes that an encoder writes for a real view", async () => {
+  await fc.assert(
     fc.property(fc.constantFrom(...TYPED_ARRAYS), fc.integer({ min: 1, max: 70_000 }), (type, length) => {
       const kind = kindOfPrototype(type.prototype);
       const buffer = new ArrayBuffer(length * ELEMENT_BYTES[kind]!);

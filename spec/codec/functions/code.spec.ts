@@ -761,7 +761,7 @@ test("an error for bad bytes in a static member names the member's path", () => 
   expect(() => decode(bytes, { code: true })).toThrow("at $[0].limits.rows[0])");
 });
 
-test("a message with one changed byte gives a DecodeError or a value, and the decoder stays usable", () => {
+test("a message with one changed byte gives a DecodeError or a value, and the decoder stays usable", async () => {
   let n = 0;
   const shared = scope(() => ({ n }));
   class Base {
@@ -786,7 +786,7 @@ test("a message with one changed byte gives a DecodeError or a value, and the de
   );
   const bytes = encode([up, Child, new Child(), holder, capture(Base, () => ({}), shared)], { code: true });
   const decoder = new Decoder({ code: true });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(bytes.length - 1), fc.nat(255), (at, byte) => {
       const changed = bytes.slice();
       changed[at] = byte;

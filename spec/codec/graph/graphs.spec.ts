@@ -72,8 +72,8 @@ describe("object identity", () => {
     expectSame(ROUND(sparse), sparse);
   });
 
-  test("any generated graph survives a round trip, and encoding does not change it", () => {
-    fc.assert(
+  test("any generated graph survives a round trip, and encoding does not change it", async () => {
+    await fc.assert(
       fc.property(graph, ({ build }) => {
         const value = build();
         expectSame(ROUND(value), value);
@@ -83,9 +83,9 @@ describe("object identity", () => {
     );
   }, 120_000);
 
-  test("any generated graph survives when it is deeply nested, out of band, or inside of records", () => {
+  test("any generated graph survives when it is deeply nested, out of band, or inside of records", async () => {
     const wraps = Object.values(WRAPS);
-    fc.assert(
+    await fc.assert(
       fc.property(graph, ({ build }) => {
         const value = build();
         let deep: unknown = value;
@@ -185,10 +185,10 @@ describe("nesting depth", () => {
   });
 });
 
-test("sharing survives in graphs of hundreds of similar objects, with few or many repeats", () => {
+test("sharing survives in graphs of hundreds of similar objects, with few or many repeats", async () => {
   const node = fc.record({ kind: fc.nat(3), parent: fc.nat(), size: fc.constantFrom(0, 0, 0, 0, 0, 0, 0, 0, 2, 70) });
   const links = fc.array(fc.tuple(fc.nat(), fc.nat()), { maxLength: 120, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(node, { minLength: 1, maxLength: 100, size: "max" }), links, (nodes, links) => {
       const holders: unknown[][] = [[]];
       const all: object[] = [];

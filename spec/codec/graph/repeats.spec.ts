@@ -70,13 +70,13 @@ describe("the choice of format", () => {
     }
   });
 
-  test("the bytes don't depend on which shapes of earlier messages are evicted", () => {
+  test("the bytes don't depend on which shapes of earlier messages are evicted", async () => {
     // The hash ignores the start of a key, so these shapes compete for one bucket.
     const colliding = (n: number, inner: unknown) => ({ [`${100 + n} with a long common end`]: inner });
     const message = fc
       .array(fc.array(fc.nat(30), { minLength: 1, maxLength: 4 }), { maxLength: 30 })
       .map(paths => [PRIMER, paths.map(path => path.reduce<unknown>((inner, n) => colliding(n, inner), null))]);
-    fc.assert(
+    await fc.assert(
       fc.property(message, message, (value, other) => {
         const first = roundTrip(value);
         encode(other);
@@ -279,12 +279,12 @@ describe("repeated strings", () => {
   ])("invalid reference %# is refused", (bytes, message) => expect(decodeError(bytes).message).toContain(message));
 });
 
-test("copies of any value or graph survive in format 2, also deeply nested and with buffers out of band", () => {
+test("copies of any value or graph survive in format 2, also deeply nested and with buffers out of band", async () => {
   const copies = fc.oneof(
     graph.map(({ build }) => list(3, () => build())),
     anything.map(value => [value, decode(encode(value))]),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(copies, values => {
       const value = [PRIMER, values];
       roundTrip(value);

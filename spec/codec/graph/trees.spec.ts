@@ -132,9 +132,9 @@ describe("identity: false", () => {
     }
   });
 
-  test("a generated graph is either refused for a cycle, or unfolds to a value that encodes to the same bytes", () => {
+  test("a generated graph is either refused for a cycle, or unfolds to a value that encodes to the same bytes", async () => {
     const sparse = graph.map(({ build, edges }) => build(edges.slice(0, 12)));
-    fc.assert(
+    await fc.assert(
       fc.property(sparse, value => {
         let bytes: Uint8Array;
         try {

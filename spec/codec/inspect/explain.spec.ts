@@ -93,7 +93,7 @@ describe("the tree of a message", () => {
     new Array(200_000),
   ];
 
-  test("attributes to each node at least the total bytes of its children, for any value", () => {
+  test("attributes to each node at least the total bytes of its children, for any value", async () => {
     const check = (value: unknown) => {
       const message = encode(value, { code: true });
       const { root } = readTree(message, whole);
@@ -101,7 +101,7 @@ describe("the tree of a message", () => {
       expect(message.length - root.bytes).toBeLessThan(8);
     };
     for (const sample of samples) check(sample);
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.anything({
           withBigInt: true,
@@ -161,7 +161,7 @@ describe("the tree of a message", () => {
       expect(parts).toMatchObject([{ step: '["a key of the last object"]', preview: '"the last string"' }]);
   });
 
-  test("causes only DecodeErrors for invalid bytes of format 2", () => {
+  test("causes only DecodeErrors for invalid bytes of format 2", async () => {
     const messages = repetitiveSamples.map(({ make }) => encode(make()));
     const property = fc.property(fc.constantFrom(...messages), fc.nat(), fc.nat(255), (bytes, at, byte) => {
       try {
@@ -170,7 +170,7 @@ describe("the tree of a message", () => {
         expect(error).toBeInstanceOf(DecodeError);
       }
     });
-    fc.assert(property, { numRuns: scaled(300, 5000) });
+    await fc.assert(property, { numRuns: scaled(300, 5000) });
   });
 
   test("can be printed for a value of 100,000 levels", () => {
@@ -179,12 +179,12 @@ describe("the tree of a message", () => {
     expect([...treeLines(readTree(encode(deep), whole))].length).toBeGreaterThan(1000);
   });
 
-  test("causes only DecodeErrors for invalid bytes", () => {
+  test("causes only DecodeErrors for invalid bytes", async () => {
     const bytes = encode(samples.slice(0, 7), { code: true });
     for (let end = 0; end < bytes.length; end += end < 500 ? 1 : 97) {
       expect(() => readTree(bytes.subarray(0, end), whole)).toThrow(DecodeError);
     }
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(bytes.length - 1), fc.nat(255), (at, byte) => {
         const changed = bytes.slice();
         changed[at] = byte;

@@ -134,8 +134,8 @@ describe("sizes", () => {
 });
 
 describe("any long list survives a round trip", () => {
-  test("with its shared objects and cycles, in an array, a Set and a Map, and in format 1", () => {
-    fc.assert(
+  test("with its shared objects and cycles, in an array, a Set and a Map, and in format 1", async () => {
+    await fc.assert(
       fc.property(longLists, build => {
         const value = build(true);
         for (const one of [value, new Set(value), new Map(value.map((key, i) => [key, value.at(-i)]))]) {
@@ -149,9 +149,9 @@ describe("any long list survives a round trip", () => {
     );
   }, 120_000);
 
-  test("in several lists that overlap in at most a few elements", () => {
+  test("in several lists that overlap in at most a few elements", async () => {
     const cuts = fc.array(fc.tuple(fc.integer({ min: 1, max: 150 }), fc.nat(2)), { minLength: 2, maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(longLists, cuts, (build, cuts) => {
         const values = list(3, () => build(false)).flat();
         let end = 0;
@@ -166,8 +166,8 @@ describe("any long list survives a round trip", () => {
     );
   }, 120_000);
 
-  test("without identity", () => {
-    fc.assert(
+  test("without identity", async () => {
+    await fc.assert(
       fc.property(longLists, build => expectSame(decode(encode(build(false), { identity: false })), build(false))),
       { numRuns: scaled(50, 1000) },
     );

@@ -53,8 +53,8 @@ const column = fc.oneof(
 );
 
 describe("arrays of at least 64 elements can be packed, and survive a round trip", () => {
-  test("any values survive in an array, a Set and a Map", () => {
-    fc.assert(
+  test("any values survive in an array, a Set and a Map", async () => {
+    await fc.assert(
       fc.property(column, values => {
         expectSame(decode(encode(values)), values);
         expectSame(decode(encode(new Set(values))), new Set(values));
@@ -66,12 +66,12 @@ describe("arrays of at least 64 elements can be packed, and survive a round trip
     );
   });
 
-  test("records with any keys and values survive", () => {
+  test("records with any keys and values survive", async () => {
     const key = fc.oneof(
       fc.string({ maxLength: 6 }),
       fc.constantFrom("__proto__", "toString", "1", "\ud800", 'a"\\\n'),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.uniqueArray(key, { maxLength: 5 }),
         fc.array(column, { minLength: 5, maxLength: 5 }),
@@ -85,11 +85,11 @@ describe("arrays of at least 64 elements can be packed, and survive a round trip
     );
   });
 
-  test("arrays of arrays and nulls survive, whether they are packed or not", () => {
+  test("arrays of arrays and nulls survive, whether they are packed or not", async () => {
     const row = fc.option(
       fc.array(fc.oneof(fc.integer(), fc.string(), fc.constant(undefined), fc.double()), { maxLength: 5 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(row, { minLength: MIN, maxLength: 90 }), fc.nat({ max: 300 }), (rows, length) => {
         const long = [...rows, list(length, i => i)];
         for (const value of [rows, long, list(MIN, i => ({ id: i, row: long[i] })), [long, long, { rows }]]) {
@@ -161,14 +161,14 @@ describe("arrays of at least 64 elements can be packed, and survive a round trip
     );
   });
 
-  test("strings with non-ASCII characters survive across several decoding windows", () => {
+  test("strings with non-ASCII characters survive across several decoding windows", async () => {
     for (const text of ["é", "☃", "😀", "a😀", "né☃😀"]) {
       for (let shift = 0; shift < 4; shift++) roundTrip(["x".repeat(shift), ...list(3000, i => text.repeat(i % 4))]);
     }
     roundTrip(list(100, i => "☃".repeat(i % 50 === 7 ? 9000 : i % 5)));
     roundTrip(list(3000, i => (i % 7 === 0 ? null : i % 3 === 0 ? "" : `né${i}`)));
     const long = fc.array(fc.string({ unit: "grapheme", maxLength: 40 }), { minLength: 500, maxLength: 700 });
-    fc.assert(
+    await fc.assert(
       fc.property(long, texts => expectSame(decode(encode(texts)), texts)),
       { numRuns: scaled(3, 20) },
     );

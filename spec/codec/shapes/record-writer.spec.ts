@@ -162,10 +162,10 @@ describe.each(["without", "with"])("the generated writer, %s a store", core => {
     expect(cache.rootSite.write).not.toBeNull();
   });
 
-  test("writes the bytes, throws the errors and runs the getters of the general writer", () => {
+  test("writes the bytes, throws the errors and runs the getters of the general writer", async () => {
     const page = fc.array(fc.tuple(part, fc.integer({ min: 1, max: 12 })), { minLength: 1, maxLength: 4 });
     const options = fc.record({ identity: fc.boolean(), acceptReferences: fc.boolean(), code: fc.nat(7).map(n => !n) });
-    fc.assert(
+    await fc.assert(
       fc.property(page, options, fc.constantFrom(2, 2, 1), fc.boolean(), (parts, options, format, isLong) => {
         const build = (isChanged: boolean) => (reads: string[]) => {
           const root: Row = { padding: isLong ? PADDING : "" };
@@ -181,8 +181,8 @@ describe.each(["without", "with"])("the generated writer, %s a store", core => {
     );
   }, 300_000);
 
-  test("agrees with the general writer on any value or graph inside records", () => {
-    fc.assert(
+  test("agrees with the general writer on any value or graph inside records", async () => {
+    await fc.assert(
       fc.property(anything, graph, fc.boolean(), (value, { build }, identity) => {
         const records = list(3, id => ({ id, value, graph: identity ? build() : null }));
         expectSameOutcome(() => records, undefined, { identity });
@@ -221,10 +221,10 @@ describe.each(["without", "with"])("the generated writer, %s a store", core => {
     expect(withCache(cache, () => outcomeOf(new Encoder(), build))[1]).toEqual(["name"]);
   });
 
-  test("keeps the identity of objects in messages of any size, whatever came before", () => {
+  test("keeps the identity of objects in messages of any size, whatever came before", async () => {
     const sizes = fc.array(fc.constantFrom(2, 17, 33, 127, 130, 700, 1540, 3000), { minLength: 2, maxLength: 4 });
     const encoder = new Encoder();
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, fc.array(fc.nat(), { maxLength: 50 }), fc.boolean(), (sizes, picks, hasColumns) => {
         for (const size of sizes) {
           const objects = list(size, id => (id % 5 === 0 ? [id] : { id }));

@@ -75,7 +75,7 @@ describe("the compiled code for objects of one shape", () => {
     expect(() => encode({ before: 1, value: () => 1, after: 3 })).toThrow("$.value");
   });
 
-  test("handles objects of any shapes in any order", () => {
+  test("handles objects of any shapes in any order", async () => {
     const key = fc.constantFrom("a", "b", "c", "ab", "id", "name", "1", "é", "k".repeat(33));
     const object = fc.dictionary(key, fc.oneof(fc.integer(), fc.string(), fc.constant(null)), {
       maxKeys: 5,
@@ -83,7 +83,7 @@ describe("the compiled code for objects of one shape", () => {
     });
     const some = fc.array(object, { minLength: 1, maxLength: 4 });
     const traffic = fc.array(fc.tuple(some, fc.integer({ min: 1, max: 400 })), { maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(traffic, spells => {
         for (const [objects, times] of spells) for (let i = 0; i < times; i++) bothWays(objects[i % objects.length]);
       }),

@@ -176,7 +176,7 @@ describe("hostile bytes", () => {
     120_000,
   );
 
-  test("any message is refused when truncated, and a changed byte causes no error other than a DecodeError", () => {
+  test("any message is refused when truncated, and a changed byte causes no error other than a DecodeError", async () => {
     const some = fc.tuple(
       fc.oneof(
         anything,
@@ -185,7 +185,7 @@ describe("hostile bytes", () => {
       fc.nat(),
       fc.nat(255),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(some, ([value, at, byte]) => {
         const bytes = encode(value);
         expect(survives(bytes.slice(0, at % bytes.length))).toBe(false);

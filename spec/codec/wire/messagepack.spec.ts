@@ -11,36 +11,36 @@ const hex = (...parts: (string | Uint8Array)[]) =>
   Uint8Array.fromHex(parts.map(part => (typeof part === "string" ? part.replaceAll(" ", "") : part.toHex())).join(""));
 
 describe("plain data is encoded as plain MessagePack", () => {
-  test("the bytes are equal to those of @msgpack/msgpack", () => {
-    fc.assert(
+  test("the bytes are equal to those of @msgpack/msgpack", async () => {
+    await fc.assert(
       fc.property(plain, value => expect(encode(value).toHex()).toBe(msgpack.encode(value).toHex())),
       { numRuns: scaled(200, 2000) },
     );
   });
 
-  test("@msgpack/msgpack decodes messages of this codec", () => {
-    fc.assert(
+  test("@msgpack/msgpack decodes messages of this codec", async () => {
+    await fc.assert(
       fc.property(plain, value => expectSame(msgpack.decode(encode(value)), value, { buffers: true })),
       { numRuns: scaled(100, 1000) },
     );
   });
 
-  test("this codec decodes messages of @msgpack/msgpack", () => {
-    fc.assert(
+  test("this codec decodes messages of @msgpack/msgpack", async () => {
+    await fc.assert(
       fc.property(plain, value => expectSame(decode(msgpack.encode(value)), value)),
       { numRuns: scaled(100, 1000) },
     );
   });
 
-  test("this codec decodes 32-bit floats and 64-bit integers of @msgpack/msgpack", () => {
-    fc.assert(
+  test("this codec decodes 32-bit floats and 64-bit integers of @msgpack/msgpack", async () => {
+    await fc.assert(
       fc.property(
         fc.float().filter(value => !Object.is(value, -0)),
         value => expectSame(decode(msgpack.encode(value, { forceFloat32: true })), value),
       ),
     );
     const wide = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 64n - 1n });
-    fc.assert(
+    await fc.assert(
       fc.property(wide, value => {
         const back = decode(msgpack.encode(value, { useBigInt64: true })) as number | bigint;
         expect(typeof back).toBe(Number.isSafeInteger(Number(value)) ? "number" : "bigint");

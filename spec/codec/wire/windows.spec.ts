@@ -9,14 +9,14 @@ import { expectSame } from "../same.ts";
 
 const text = fc.oneof(fc.string({ maxLength: 200 }), fc.string({ unit: codePoint, maxLength: 40 }));
 
-test("strings of any length survive beside bytes of any length", () => {
+test("strings of any length survive beside bytes of any length", async () => {
   const part = fc.oneof(
     text,
     fc.uint8Array({ maxLength: 3000 }),
     fc.double(),
     fc.dictionary(text, text, { maxKeys: 4 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part, { minLength: 30, maxLength: 60 }), parts => {
       expectSame(decode(encode(parts)), parts);
     }),

@@ -8,7 +8,7 @@ const revisions = (count: number) => Array.from({ length: count }, (_, i) => `r$
 describe("bisecting", () => {
   test("finds the first bad of n revisions in at most log2(n) steps, rounded up", async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.integer({ min: 2, max: 300 }),
         fc.double({ min: 0, max: 1, noNaN: true }),
         async (count, share) => {
@@ -23,10 +23,10 @@ describe("bisecting", () => {
 
   test("measures a neighbour of an unmeasurable revision, and names all remaining candidates", async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.integer({ min: 2, max: 60 }),
         fc.double({ min: 0, max: 1, noNaN: true }),
-        fc.infiniteStream(fc.boolean()),
+        fc.iterator(fc.boolean(), { minLength: Infinity }),
         async (count, share, broken) => {
           const first = 1 + Math.floor(share * (count - 2));
           const unknown = new Set(

@@ -12,7 +12,7 @@ test("each round measures each function once, in a random order that is the same
     const done: string[] = [];
     const noting = (name: string) => (count: number) => {
       done.push(name);
-      for (const until = performance.now() + 0.01 * count; performance.now() < until; );
+      for (const until = performance.now() + 0.01 * count; performance.now() < until;);
     };
     const rounds = 40;
     const times = await inRounds({ a: noting("a"), b: noting("b") }, rounds);
@@ -34,7 +34,7 @@ test("a function is measured only after compilation no longer makes it faster", 
   const compiled = (count: number) => {
     steppedAt.push(step);
     const start = performance.now();
-    for (const until = start + 0.01 * steps[step]! * count; performance.now() < until; );
+    for (const until = start + 0.01 * steps[step]! * count; performance.now() < until;);
     // Like the warm-up, this counts the time in which another program had the core.
     spentMs += performance.now() - start;
     step = Math.min(steps.length - 1, Math.floor(spentMs / 40));

@@ -15,7 +15,7 @@ test("slices run in the requested order, and each one passes its count to the fu
 
 test("the time of a slice includes synchronous and asynchronous work", async () => {
   const spin = (ms: number) => {
-    for (const until = performance.now() + ms; performance.now() < until; );
+    for (const until = performance.now() + ms; performance.now() < until;);
   };
   expect(await slice(spin, 10)).toBeGreaterThan(0.99e6);
   expect(await slice(async count => void (await Bun.sleep(count)), 20)).toBeGreaterThan(0.9e6);

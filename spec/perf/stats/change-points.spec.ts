@@ -24,8 +24,8 @@ function levels(spec: [count: number, level: number][], seed: number): number[] 
 }
 
 describe("change points", () => {
-  test("the best split has the greatest energy distance", () => {
-    fc.assert(
+  test("the best split has the greatest energy distance", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 0, max: 50 }), { maxLength: 14 }),
         fc.integer({ min: 1, max: 4 }),

@@ -13,9 +13,9 @@ function rejected(ps: number[], q: number): boolean[] {
 }
 
 describe("the Benjamini-Hochberg adjustment", () => {
-  test("rejects the same hypotheses as the step-up rule at every level", () => {
+  test("rejects the same hypotheses as the step-up rule at every level", async () => {
     const level = fc.integer({ min: 0, max: 64 }).map(value => value / 64);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(level, { maxLength: 12 }), level, (ps, q) => {
         // A level of 1 rejects every hypothesis, so no caller uses it.
         fc.pre(q < 1);

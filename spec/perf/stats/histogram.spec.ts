@@ -17,8 +17,8 @@ const filled = (values: number[]) => {
 };
 
 describe("the histogram", () => {
-  test("gives quantiles that are never too low, and too high by at most 1/128 or 1", () => {
-    fc.assert(
+  test("gives quantiles that are never too low, and too high by at most 1/128 or 1", async () => {
+    await fc.assert(
       fc.property(latencies, fc.double({ min: 0, max: 1, noNaN: true }), (values, q) => {
         const sorted = [...values].sort((a, b) => a - b);
         const exact = sorted[Math.max(1, Math.ceil(q * values.length)) - 1]!;
@@ -29,8 +29,8 @@ describe("the histogram", () => {
     );
   });
 
-  test("knows the exact count and the exact maximum", () => {
-    fc.assert(
+  test("knows the exact count and the exact maximum", async () => {
+    await fc.assert(
       fc.property(latencies, values => {
         expect(filled(values).count).toBe(values.length);
         expect(filled(values).max).toBe(Math.max(...values));
@@ -39,8 +39,8 @@ describe("the histogram", () => {
     );
   });
 
-  test("adds the values of another histogram, and survives a JSON round trip", () => {
-    fc.assert(
+  test("adds the values of another histogram, and survives a JSON round trip", async () => {
+    await fc.assert(
       fc.property(latencies, latencies, (a, b) => {
         const sum = filled(a);
         sum.add(filled(b));

@@ -15,8 +15,8 @@ function normals(count: number, seed: number): number[] {
 }
 
 describe("medians and quantiles", () => {
-  test("at most half of the values lie on each side of the median", () => {
-    fc.assert(
+  test("at most half of the values lie on each side of the median", async () => {
+    await fc.assert(
       fc.property(fc.array(finite, { minLength: 1 }), values => {
         const middle = median(values);
         expect(values.filter(value => value < middle).length).toBeLessThanOrEqual(values.length / 2);
@@ -70,8 +70,8 @@ describe("the bootstrap", () => {
     expect(few(1)).not.toEqual(few(2));
   });
 
-  test("gives an interval within the range of the values", () => {
-    fc.assert(
+  test("gives an interval within the range of the values", async () => {
+    await fc.assert(
       fc.property(fc.array(finite, { minLength: 1, maxLength: 20 }), values => {
         const { low, high } = medianInterval(values, { draws: 100 });
         expect(low).toBeLessThanOrEqual(high);

@@ -22,8 +22,8 @@ function byCounting(differences: number[]): number {
 }
 
 describe("the signed-rank test", () => {
-  test("gives the same p-value as an enumeration of all signs, also with ties and zeros", () => {
-    fc.assert(
+  test("gives the same p-value as an enumeration of all signs, also with ties and zeros", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: -6, max: 6 }), { maxLength: 11 }), differences => {
         expect(signedRank(differences)).toBeCloseTo(byCounting(differences), 12);
       }),
@@ -40,8 +40,8 @@ describe("the signed-rank test", () => {
     expect(criticalRankSum(20, 0.05)).toBe(52);
   });
 
-  test("does not depend on the scale or the direction of the differences", () => {
-    fc.assert(
+  test("does not depend on the scale or the direction of the differences", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.double({ min: -1, max: 1, noNaN: true }), { maxLength: 40 }), differences => {
         expect(signedRank(differences.map(value => -value))).toBe(signedRank(differences));
         expect(signedRank(differences.map(value => value * 4))).toBe(signedRank(differences));

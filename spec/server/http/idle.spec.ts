@@ -45,7 +45,7 @@ test("a client is refused immediately if the process is at its file descriptor l
   const refused = await server.fetch("/v1/stores", { signal: AbortSignal.timeout(10_000) }).catch(error => error.name);
   expect(refused).not.toBe("TimeoutError");
   for (const socket of sockets) socket.destroy();
-  for (let status = 0; status !== 200; )
+  for (let status = 0; status !== 200;)
     status = await server.fetch("/v1/stores").then(
       answer => answer.status,
       () => 0,

@@ -108,9 +108,9 @@ test("a served cache starts no task workers", async () => {
   expect((await get(server, "/v1/stores/cache%2Fpages/tasks")).workers).toEqual([]);
 });
 
-test("the name of an entry parses back to its key and namespaces", () => {
+test("the name of an entry parses back to its key and namespaces", async () => {
   const text = fc.string({ unit: fc.constantFrom(..."=:#!12aé😀"), maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(text, { maxLength: 3 }), text, (namespaces, key) => {
       const name = namespaces.reduce((names, each) => names.within(each), new EntryNames()).of(key);
       expect(parseEntryName(name)).toEqual({ namespaces, key, isError: false });

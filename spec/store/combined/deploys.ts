@@ -82,7 +82,7 @@ async function receiveAll(world: World): Promise<void> {
   await channel.send(last);
   const expected = [...prices.queued.filter(price => isReadable(world, price)), lastPrice];
   prices.queued = prices.queued.filter(price => !isReadable(world, price));
-  for (let errors = 0; expected.length > 0; ) {
+  for (let errors = 0; expected.length > 0;) {
     try {
       for await (const value of channel) {
         checkPriced(world, value, expected.shift()!);

@@ -144,7 +144,7 @@ export async function runModel({ numRuns, maxCommands, seconds = Infinity }: Lim
   using _ = promptOverflow();
   const runs = { all: 0, withGarbage: 0 };
   const anyCommands = fc.commands(COMMANDS.map(commandOf), { maxCommands: SPARE_COMMANDS * maxCommands, size: "max" });
-  const property = fc.asyncProperty(anySetup, anyCommands, async (setup, commands) => {
+  const property = fc.property(anySetup, anyCommands, async (setup, commands) => {
     if (performance.now() > deadline) return;
     await using world = new World(setup, FEATURES);
     await runOnce(world, setup, commands, maxCommands).catch(error => {
@@ -155,7 +155,7 @@ export async function runModel({ numRuns, maxCommands, seconds = Infinity }: Lim
     runs.all++;
     if (world.hadGarbage) runs.withGarbage++;
   });
-  await fc.assert(property, { numRuns, unbiased: true });
+  await fc.assert(property, { numRuns, plugins: [fc.unbiased()] });
   // By chance, that happens in about one run of 30.
   ok(runs.withGarbage < 5 + runs.all / 6, `garbage survived in ${runs.withGarbage} of ${runs.all} runs`);
 }

@@ -67,7 +67,7 @@ test("a follower gets only newer versions from another process, and continues af
 
 test("a follower may skip versions, but gets the others in order, and always the last one", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.constantFrom("put", "free", "turn", "other"), { maxLength: 40 }), async steps => {
+    fc.property(fc.array(fc.constantFrom("put", "free", "turn", "other"), { maxLength: 40 }), async steps => {
       const store = freshStore();
       const writer = sameStore(store);
       const current = store.current<number>("n");

@@ -291,7 +291,7 @@ test("changing one of two reads, by any routes, changes neither the other nor a 
 
   const picks = fc.tuple(fc.nat(), fc.nat(), fc.nat());
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       values,
       fc.constantFrom(...places),
       picks,

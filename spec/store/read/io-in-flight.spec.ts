@@ -92,7 +92,7 @@ function startWriting(fd: number, view: Uint8Array): () => Promise<Uint8Array> {
   // The result refers to the view.
   const writing = promisify(write)(fd, view).then(() => undefined);
   return async () => {
-    for (let at = 0; at < arrived.length; ) at += readSync(fd, arrived, at, arrived.length - at, null);
+    for (let at = 0; at < arrived.length;) at += readSync(fd, arrived, at, arrived.length - at, null);
     await writing;
     return arrived;
   };

@@ -45,28 +45,32 @@ test("a disposed ref can still read its object while something else retains the 
   store.check();
 });
 
-test("each ref of a decoded value keeps its object alive until the ref is disposed", () => {
-  fc.assert(
-    fc.property(fc.integer({ min: 1, max: 200 }), fc.infiniteStream(fc.boolean()), (count, random) => {
-      const store = freshStore();
-      const numbers = store.putMany(Array.from({ length: count }, (_, i) => i));
-      const list = store.put(numbers);
-      const reader = sameStore(store);
-      const refs = reader.peek(list)!;
-      const disposed = refs.filter(() => random.next().value);
-      expect(refs.map(ref => handles(reader, ref))).toEqual(refs.map(() => 2));
-      for (const ref of disposed) ref[Symbol.dispose]();
-      for (const [i, ref] of refs.entries()) {
-        if (!disposed.includes(ref)) expect(handles(reader, ref)).toBe(2);
-        // Up to 16 refs have handles of their own. Others share them.
-        else if (count <= 16) expect(handles(reader, ref)).toBe(1);
-        expect(reader.peek(ref)).toBe(i);
-      }
-      for (const ref of refs) ref[Symbol.dispose]();
-      expect(refs.map(ref => handles(reader, ref))).toEqual(refs.map(() => 1));
-      for (const ref of [...numbers, list]) ref[Symbol.dispose]();
-      expect(store.stats().handles).toBe(0);
-    }),
+test("each ref of a decoded value keeps its object alive until the ref is disposed", async () => {
+  await fc.assert(
+    fc.property(
+      fc.integer({ min: 1, max: 200 }),
+      fc.iterator(fc.boolean(), { minLength: Infinity }),
+      (count, random) => {
+        const store = freshStore();
+        const numbers = store.putMany(Array.from({ length: count }, (_, i) => i));
+        const list = store.put(numbers);
+        const reader = sameStore(store);
+        const refs = reader.peek(list)!;
+        const disposed = refs.filter(() => random.next().value);
+        expect(refs.map(ref => handles(reader, ref))).toEqual(refs.map(() => 2));
+        for (const ref of disposed) ref[Symbol.dispose]();
+        for (const [i, ref] of refs.entries()) {
+          if (!disposed.includes(ref)) expect(handles(reader, ref)).toBe(2);
+          // Up to 16 refs have handles of their own. Others share them.
+          else if (count <= 16) expect(handles(reader, ref)).toBe(1);
+          expect(reader.peek(ref)).toBe(i);
+        }
+        for (const ref of refs) ref[Symbol.dispose]();
+        expect(refs.map(ref => handles(reader, ref))).toEqual(refs.map(() => 1));
+        for (const ref of [...numbers, list]) ref[Symbol.dispose]();
+        expect(store.stats().handles).toBe(0);
+      },
+    ),
     { numRuns: 30 },
   );
 });

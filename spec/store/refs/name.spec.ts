@@ -5,7 +5,7 @@ import { codePoint } from "../../support/code-point.ts";
 import fc from "../../support/fast-check.ts";
 import { refText } from "../names-of-any-text.ts";
 
-test("an object's name can be any well-formed string of 1 to 512 bytes", () => {
+test("an object's name can be any well-formed string of 1 to 512 bytes", async () => {
   const names = [
     "a",
     "https://example.com/a/",
@@ -22,7 +22,7 @@ test("an object's name can be any well-formed string of 1 to 512 bytes", () => {
   for (const name of ["", "x".repeat(513), "é".repeat(257), "\ud800", "a\udc00", 5, null])
     expect(() => checkObjectName(name as string)).toThrow(BadNameError);
   const text = fc.string({ unit: codePoint, maxLength: 600 });
-  fc.assert(
+  await fc.assert(
     fc.property(text, name => {
       const bytes = Buffer.byteLength(name);
       if (name.isWellFormed() && bytes > 0 && bytes <= 512) expect(checkObjectName(name)).toBe(name);
@@ -31,8 +31,8 @@ test("an object's name can be any well-formed string of 1 to 512 bytes", () => {
   );
 });
 
-test("a ref string is refused as a name, and similar strings are accepted", () => {
-  fc.assert(
+test("a ref string is refused as a name, and similar strings are accepted", async () => {
+  await fc.assert(
     fc.property(refText, fc.constantFrom(" ", "x", "\n", "!"), (text, more) => {
       expect(() => checkObjectName(text)).toThrow("is a ref string, which always refers to that object");
       for (const name of [text + more, more + text, text.toUpperCase(), text.slice(0, 41)])

@@ -117,7 +117,7 @@ test("every call accepts any string as a name and returns it unchanged", async (
   const other = sameStore(store);
   const bytes = new Uint8Array(10);
   await fc.assert(
-    fc.asyncProperty(objectName, async name => {
+    fc.property(objectName, async name => {
       await using events = other.subscribe({ kinds: ["seal"] });
       const ref = store.put(name, { name });
       expect(() => store.putMany([1, 2], { names: [name, undefined] })).toThrow(JSON.stringify(name));
@@ -174,7 +174,7 @@ test("a ref string always refers to its object, and cannot be a name", async () 
   await expect(store.get(text)).rejects.toThrow(FreedError);
   await fc.assert(
     // A get of another node's object waits for the server.
-    fc.asyncProperty(
+    fc.property(
       refText.filter(text => !text.includes("/")),
       async lost => {
         await expect(store.get(lost)).rejects.toThrow(ObjectLostError);

@@ -157,7 +157,7 @@ test("a quota must be a size above 0", () => {
 });
 
 // The model has only one client, because all Stores of this process count as one.
-test("in any trace, a process is charged for exactly its own objects, and evicts only those", () => {
+test("in any trace, a process is charged for exactly its own objects, and evicts only those", async () => {
   const fits = 8;
   const steps = fc.array(
     fc.tuple(fc.constantFrom("put", "put", "put", "drop", "drop", "use", "pin", "free"), fc.nat()),
@@ -202,5 +202,5 @@ test("in any trace, a process is charged for exactly its own objects, and evicts
     store.check();
     store.close();
   });
-  fc.assert(check, { numRuns: repetitions(scaled(20, 80)) });
+  await fc.assert(check, { numRuns: repetitions(scaled(20, 80)) });
 }, 60_000);

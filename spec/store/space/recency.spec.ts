@@ -135,7 +135,7 @@ function trace(
   return evicted;
 }
 
-test("a store with objects of one size evicts only the least recently used ones, and only when it is full", () => {
+test("a store with objects of one size evicts only the least recently used ones, and only when it is full", async () => {
   const fits = 17;
   let evicted = 0;
   const check = fc.property(steps, list => {
@@ -152,11 +152,11 @@ test("a store with objects of one size evicts only the least recently used ones,
       },
     );
   });
-  fc.assert(check, { numRuns: Math.max(20, repetitions(scaled(30, 150))) });
+  await fc.assert(check, { numRuns: Math.max(20, repetitions(scaled(30, 150))) });
   expect(evicted).toBeGreaterThan(10);
 }, 60_000);
 
-test("a store with objects of many sizes evicts the least recently used one, and only a few others", () => {
+test("a store with objects of many sizes evicts the least recently used one, and only a few others", async () => {
   let evicted = 0;
   const check = fc.property(steps, list => {
     evicted += trace(
@@ -166,7 +166,7 @@ test("a store with objects of many sizes evicts the least recently used one, and
       () => {},
     );
   });
-  fc.assert(check, { numRuns: Math.max(20, repetitions(scaled(30, 150))) });
+  await fc.assert(check, { numRuns: Math.max(20, repetitions(scaled(30, 150))) });
   expect(evicted).toBeGreaterThan(10);
 }, 60_000);
 

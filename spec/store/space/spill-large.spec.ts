@@ -99,9 +99,9 @@ test("a draft larger than the store is written to a file, and can be sealed, abo
   store.check();
 });
 
-test("values with sizes close to the capacity come back unchanged", () => {
+test("values with sizes close to the capacity come back unchanged", async () => {
   const { store } = small();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 2 ** 20 - 9000, max: 2 ** 20 + 9000 }), fc.boolean(), (bytes, named) => {
       const value = [Uint8Array.from({ length: bytes }, (_, i) => i * 31), "tail"];
       const ref = store.put(value, named ? { name: "n", replace: true } : {});

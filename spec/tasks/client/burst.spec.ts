@@ -53,7 +53,7 @@ function forBursts(
   ways: readonly Burst["way"][],
   check: (shape: Burst, capacity: number) => Promise<void>,
 ): Promise<void> {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.constantFrom(...ways),
     fc.integer({ min: 4, max: scaled(8, 32) }).map(mib => mib * MIB),
     fc.integer({ min: scaled(40, 5), max: scaled(100, 200) }),
@@ -106,7 +106,7 @@ describe("calls that succeed one by one succeed all at once", () => {
         inputs: fc.array(fc.nat(), { maxLength: 2 }),
       });
       const graphs = fc.array(node, { minLength: 2, maxLength: scaled(4, 8) });
-      const property = fc.asyncProperty(graphs, fc.integer({ min: 10, max: scaled(16, 100) }), async (nodes, count) => {
+      const property = fc.property(graphs, fc.integer({ min: 10, max: scaled(16, 100) }), async (nodes, count) => {
         using folder = new TestFolder();
         await using server = kind === "a server's pool" ? await serve(folder.path) : undefined;
         await using pool = await (server

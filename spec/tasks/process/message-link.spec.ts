@@ -56,10 +56,10 @@ test("a receiver that stops polling during a write is woken through the channel"
   expect(received).toEqual([{ n: 1 }]);
 });
 
-test("messages of any size arrive in order, however the receiver alternates between the two paths", () => {
+test("messages of any size arrive in order, however the receiver alternates between the two paths", async () => {
   const text = fc.tuple(fc.constantFrom(0, 100, 470, 475, 480, 600), fc.string({ unit: "binary", maxLength: 8 }));
   const step = fc.oneof({ arbitrary: text, weight: 2 }, fc.constantFrom("start", "stop", "poll", "read", "read"));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 100, size: "max" }), steps => {
       const link = connect();
       const { host, worker, channel } = link;
@@ -80,10 +80,10 @@ test("messages of any size arrive in order, however the receiver alternates betw
   );
 });
 
-test("a damaged ring delivers only objects, never throws, and is reported at most once", () => {
+test("a damaged ring delivers only objects, never throws, and is reported at most once", async () => {
   const write = fc.tuple(fc.constantFrom(0, 1, 3, 128, 129, 131, 132, 133, 140, 624, 628), fc.nat(255));
   let damaged = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(write, { minLength: 1, maxLength: 3 }), writes => {
       const link = connect();
       link.worker.setPolled(true);

@@ -76,14 +76,14 @@ test.each([
     await using pool = await Pool.open("graphs", { workers, capacity: "64MiB", lifetime: "last-close", directory });
     using folder = temporaryFolder("graphs");
     let files = 0;
-    const property = fc.asyncProperty(graphs(40, deaths), async steps => {
+    const property = fc.property(graphs(40, deaths), async steps => {
       const file = join(folder.path, `${files++}`);
       writeFileSync(file, "");
       const outcomes = outcomesOf(steps);
       await checkResults(pool, submitAll(pool, steps, file), outcomes);
       checkRuns(file, outcomes);
     });
-    await fc.assert(property, { numRuns: times, interruptAfterTimeLimit: 60_000 });
+    await fc.assert(property, { numRuns: times, plugins: [fc.interruptAfterTimeLimit(60_000)] });
     // Each worker drops its refs at a garbage collection. A task would not reach those that stood in for blocked ones.
     await collected(() => {
       attachmentOf(pool.store).gc.collectAll();

@@ -165,7 +165,7 @@ test("the pool warns once, naming the tasks, about a stall that it cannot see in
   });
   tasks.pollChild.submit();
   while (warn.mock.calls.length === 0) await Bun.sleep(5);
-  for (const end = now() + 35_000; now() < end; ) await Bun.sleep(5);
+  for (const end = now() + 35_000; now() < end;) await Bun.sleep(5);
   expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringMatching(/"pollChild".*Unable to start: "add"/)]);
   await pool.close({ drain: false });
 });

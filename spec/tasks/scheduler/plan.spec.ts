@@ -25,7 +25,7 @@ class Graph {
   }
 
   reduce(leaves: readonly Step[], fanIn: number): void {
-    for (let level = leaves; level.length > 1; )
+    for (let level = leaves; level.length > 1;)
       level = [...Map.groupBy(level, (_, i) => Math.floor(i / fanIn)).values()].map(group => this.add(group));
   }
 

@@ -74,7 +74,7 @@ function decodeBlock(block: Uint8Array, output: Uint8Array, to: number, frameSta
     at += 2;
     const end = to + lengthOf(token & 15) + MIN_MATCH;
     check(at <= block.length && from >= frameStart && from < to && end <= output.length);
-    if (end - to < SHORT_COPY) for (let i = from; to < end; ) output[to++] = output[i++]!;
+    if (end - to < SHORT_COPY) for (let i = from; to < end;) output[to++] = output[i++]!;
     // A match may overlap its own output, repeating a pattern. Each pass copies all bytes since `from`, doubling them.
     else for (; to < end; to += to - from) output.copyWithin(to, from, Math.min(to, from + end - to));
     to = end;

@@ -222,7 +222,7 @@ async function putBytes(store: Store, reader: ByteReader, size: number, options:
 
 async function* chunksOf(reader: ByteReader): Chunks {
   // Don't read again after a short chunk: a terminal would wait for a second Ctrl-D.
-  for (let length = CHUNK_BYTES; length === CHUNK_BYTES; ) {
+  for (let length = CHUNK_BYTES; length === CHUNK_BYTES;) {
     const chunk = await reader.take(CHUNK_BYTES);
     length = chunk.length;
     yield chunk;

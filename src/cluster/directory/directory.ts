@@ -340,7 +340,7 @@ export class Directory {
 
   /** Runs `call`, and retries it while nodes are still rewriting data that the directory has lost. */
   async #settled(call: () => Promise<unknown>): Promise<unknown> {
-    for (const end = now() + SETTLING_TIMEOUT_MS; ; ) {
+    for (const end = now() + SETTLING_TIMEOUT_MS; ;) {
       const reply = await call();
       if (reply !== "SETTLING") return reply;
       if (now() > end) throw new SettlingError();

@@ -92,7 +92,7 @@ export class HandOver implements Disposable {
     await this.#announce(moves);
     try {
       await this.#moveNames(inventory.foreignNames, targets);
-      for (let next = items; next.length > 0; ) next = await this.#move(next, targets);
+      for (let next = items; next.length > 0;) next = await this.#move(next, targets);
     } catch (error) {
       // Don't give up while a node is silent: it may be restarting, and have the room that the others lack.
       if (!(error instanceof DrainFailure) || waiting === undefined) throw error;
@@ -181,7 +181,7 @@ export class HandOver implements Disposable {
   // Returns false if the node refuses an object.
   async #moveBatch(batch: readonly Item[], target: Target): Promise<boolean> {
     const { messages: store, peers } = this.#node;
-    for (let left = batch; left.length > 0; ) {
+    for (let left = batch; left.length > 0;) {
       const refs = toRemoteRefList(nodeAccessOf(store).remoteRefsOf(left.map(({ ref }) => ref)));
       const request = { refs, pinMs: left.map(({ pinMs }) => pinMs) };
       const { slots, refusal } = checkAdoptReply(await this.#send(target.node, DrainPath.ADOPT, request));

@@ -61,7 +61,7 @@ class FrameWriter {
 
 /** Yields the messages of a file, up to the first frame that is incomplete or damaged. */
 function* framesOf(file: Buffer): Generator<unknown, void> {
-  for (let at = 0; at + FRAME_HEADER_BYTES <= file.length; ) {
+  for (let at = 0; at + FRAME_HEADER_BYTES <= file.length;) {
     const end = at + FRAME_HEADER_BYTES + file.readUInt32LE(at);
     const body = file.subarray(at + FRAME_HEADER_BYTES, end);
     if (end > file.length || Bun.hash.crc32(body) !== file.readUInt32LE(at + 4)) return;

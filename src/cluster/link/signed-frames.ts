@@ -48,7 +48,7 @@ export class FrameReader {
   *read({ buffer, byteOffset, length }: Uint8Array): Generator<Frame, void> {
     // `subarray` is slower on a Buffer than on a plain Uint8Array.
     const chunk = new Uint8Array(buffer, byteOffset, length);
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#body === undefined) {
         at += this.#readHead(chunk.subarray(at));
         if (this.#headBytes < HEAD_BYTES) return;

@@ -52,9 +52,7 @@ const isSealed = is.object({
 
 /** The reply for one ref. `failed` means that the node has the object but cannot read it. */
 export type ObjectAnswer =
-  | is.Shape<typeof isSealed>
-  | { state: "freed" | "lost" | "unsealed" }
-  | { state: "failed"; reason: string };
+  is.Shape<typeof isSealed> | { state: "freed" | "lost" | "unsealed" } | { state: "failed"; reason: string };
 const isObjectAnswer = is.union<ObjectAnswer>(
   is.where(
     isSealed,

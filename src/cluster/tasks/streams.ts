@@ -151,7 +151,7 @@ export class Streams {
       ["XDEL", key, "0-1"],
       ["DEL", key],
     ];
-    for (let isLogged = false; !this.#isClosed; ) {
+    for (let isLogged = false; !this.#isClosed;) {
       const outcomes = await Promise.allSettled(commands.map(args => this.#command(args)));
       const errors = outcomes.map(outcome => (outcome.status === "rejected" ? outcome.reason : undefined));
       const isAnswered = errors.every(error => error === undefined || error instanceof ReplyError);

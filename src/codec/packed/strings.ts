@@ -202,7 +202,7 @@ function splitUtf8(decoder: ValueDecoder, lengths: Lengths, p: number): (string 
   const count = lengths.of.length;
   const strings: (string | null)[] = new Array(count);
   let size = WINDOW_BYTES;
-  for (let i = 0; i < count; ) {
+  for (let i = 0; i < count;) {
     const stop = p + size < end ? characterBoundary(bytes, p + size) : end;
     const window = readText(bytes, p, stop) ?? decoder.fail("invalid UTF-8", p);
     const next = lastCompleteString(window, lengths, i);

@@ -170,7 +170,7 @@ export class ShapeCache {
   private evict(bucket: number, isDue: (shape: WrittenShape) => boolean): boolean {
     let kept: WrittenShape | null = null;
     let hasEvicted = false;
-    for (let shape = this.buckets[bucket] ?? null; shape !== null; ) {
+    for (let shape = this.buckets[bucket] ?? null; shape !== null;) {
       const { next } = shape;
       shape.isEvicted = isDue(shape);
       shape.next = shape.isEvicted ? null : kept;

@@ -5,7 +5,7 @@
 /** Counts the listed positions that are less than `position`. */
 export function countBelow(listed: ArrayLike<number>, position: number): number {
   let low = 0;
-  for (let high = listed.length; low < high; ) {
+  for (let high = listed.length; low < high;) {
     const middle = (low + high) >> 1;
     if (listed[middle]! >= position) high = middle;
     else low = middle + 1;
@@ -16,7 +16,7 @@ export function countBelow(listed: ArrayLike<number>, position: number): number 
 /** Counts the listed positions that precede the unchanged entry with this rank. */
 export function countBeforeRank(listed: Uint32Array, rank: number): number {
   let low = 0;
-  for (let high = listed.length; low < high; ) {
+  for (let high = listed.length; low < high;) {
     const middle = (low + high) >> 1;
     if (listed[middle]! - middle > rank) high = middle;
     else low = middle + 1;

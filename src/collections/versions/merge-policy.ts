@@ -38,7 +38,7 @@ export function dueMergeStart(stack: Stack): number {
   if (!isPostponed(stack)) return mergeStart(stack);
   const { tables } = stack;
   let first = tables.length;
-  for (let room = sizesOf(tables).base * RETRY_SHARE; first > 1 && tables[first - 1]!.byteLength <= room; )
+  for (let room = sizesOf(tables).base * RETRY_SHARE; first > 1 && tables[first - 1]!.byteLength <= room;)
     room -= tables[--first]!.byteLength;
   return mergeStart(stack, first);
 }

@@ -249,7 +249,7 @@ function* storeSlices(target: PartTarget, base: Table): Steps<Table[] | undefine
   // Each slice may evict objects, so don't begin unless all of them can fit. Slicing adds a 4-byte position per entry.
   if (target.room() < base.byteLength + 4 * base.items.count) return undefined;
   const slices: Table[] = [];
-  for (let from = 0, share = 1 / 2; share >= MIN_SLICE_SHARE && slices.length < MAX_SLICES; ) {
+  for (let from = 0, share = 1 / 2; share >= MIN_SLICE_SHARE && slices.length < MAX_SLICES;) {
     const slice = yield* sliceOf(base, from, share);
     if (yield* target.put(slice.layout, "none")) {
       slices.push(slice);

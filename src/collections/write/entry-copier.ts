@@ -104,7 +104,7 @@ export class EntryCopier {
     reader.enter();
     writer.version = 2;
     const start = writer.open(f.SHARING, p);
-    for (p = start; reader.p < reader.end; ) p = this.#copy(p, 0);
+    for (p = start; reader.p < reader.end;) p = this.#copy(p, 0);
     reader.end = outerEnd;
     return writer.close(start, p);
   }

@@ -41,7 +41,7 @@ export class IndexBuilder {
     // Lookups stop at `MAX_PROBE_COST`, so retry with another seed if any key needs more probes than that.
     for (let slots = keys.count * slotsPerEntry; ; slots *= GROWTH_PER_RETRY) {
       const builder = new IndexBuilder(keys, newSeed() | 1, slots);
-      for (let start = 0; builder.#insertRange(start, Math.min(start + KEYS_PER_STEP, keys.count)); ) {
+      for (let start = 0; builder.#insertRange(start, Math.min(start + KEYS_PER_STEP, keys.count));) {
         start += KEYS_PER_STEP;
         if (start >= keys.count) return builder;
         yield;

@@ -82,7 +82,7 @@ export class RangeArea {
     const chunkNumbers = new Uint8Array(this.count);
     const sources = this.#allSources();
     const chunks: Gathered[] = [];
-    for (let item = 0; item < this.count; ) {
+    for (let item = 0; item < this.count;) {
       const ranges = new Uint32Array((this.#alignment === 1 ? 3 : 6) * (this.count - item));
       let used = 0;
       let size = 0;
@@ -118,7 +118,7 @@ export function* copyOf([offsets, chunkNumbers, gathered]: f.Area<Gathered>): Ge
   const chunks: Uint8Array[] = [];
   for (const chunk of gathered) {
     const bytes = new Uint8Array(chunk.length);
-    for (const at = { range: 0, p: 0 }; copyStep(chunk, bytes, at); ) yield;
+    for (const at = { range: 0, p: 0 }; copyStep(chunk, bytes, at);) yield;
     chunks.push(bytes);
   }
   return [offsets, chunkNumbers, chunks];

@@ -91,7 +91,7 @@ export function scanGraph(module: string, resolves: boolean, stampOf: (path: str
     const name = PACKAGE_NAME.exec(specifier)?.[0];
     // Watch each candidate directory, because an install may add a closer copy of the package, or retarget a symlink.
     if (name !== undefined)
-      for (let at = directory; digestOf(join(at, "node_modules", name)) === "" && at !== "/"; ) at = dirname(at);
+      for (let at = directory; digestOf(join(at, "node_modules", name)) === "" && at !== "/";) at = dirname(at);
     const isRequire = kind.startsWith("require");
     const found = attempt(() =>
       // bun-ignore TS100096: it only resolves paths on disk.
@@ -124,7 +124,7 @@ export function scanGraph(module: string, resolves: boolean, stampOf: (path: str
 
   // First the relative imports, whose hash must not change, because lineage files record it.
   const texts = new Map<string, string>();
-  for (const open = [module]; open.length > 0; ) {
+  for (const open = [module]; open.length > 0;) {
     const path = open.pop()!;
     if (texts.has(path) || read(path) === undefined) continue;
     texts.set(path, read(path)!.toString());

@@ -43,7 +43,7 @@ export function stringWidth(text: string): number {
 
 export function truncateToWidth(text: string, width: number): string {
   const characters = [...text];
-  for (let excess = stringWidth(text) - width; excess > 0; ) excess -= stringWidth(characters.pop() ?? " ");
+  for (let excess = stringWidth(text) - width; excess > 0;) excess -= stringWidth(characters.pop() ?? " ");
   return characters.join("");
 }
 

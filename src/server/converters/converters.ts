@@ -142,7 +142,7 @@ class Converter {
       }
       const reply = (await this.#reply.promise)!;
       const output = new Uint8Array(reply.outputBytes);
-      for (let at = 0; at < output.length; ) at = copyChunk((await this.#output.next()).value, output, at);
+      for (let at = 0; at < output.length;) at = copyChunk((await this.#output.next()).value, output, at);
       return { result: undefined, ...reply, output };
     } catch (cause) {
       this.kill();

@@ -83,7 +83,7 @@ function isSlowToRender(value: unknown, { call, store }: Get, { ref, lease }: Le
   const { accept } = call.request.headers;
   const bytes = bufferBytes(lease.buffers);
   const pending = [value as unknown];
-  for (let left = MAX_IN_PROCESS_ITEMS; pending.length > 0; ) {
+  for (let left = MAX_IN_PROCESS_ITEMS; pending.length > 0;) {
     const item = pending.pop();
     if (typeof item === "string") left -= item.length / 16;
     else if (typeof item !== "object" || item === null || ArrayBuffer.isView(item) || item instanceof LongText)

@@ -237,8 +237,7 @@ export type SettingName = keyof typeof DEFINITIONS;
 type Values = { text: string; list: string[]; size: number; share: number; seconds: number; flag: boolean };
 type CamelCase<Name> = Name extends `${infer Head}-${infer Tail}` ? `${Head}${Capitalize<CamelCase<Tail>>}` : Name;
 type ValueOf<Definition extends { kind: Kind }> =
-  | Values[Definition["kind"]]
-  | ("defaultValue" extends keyof Definition ? never : undefined);
+  Values[Definition["kind"]] | ("defaultValue" extends keyof Definition ? never : undefined);
 
 /** The parsed value of each setting. A setting with no default is undefined unless it was given. */
 export type SettingValues = { [Name in SettingName as CamelCase<Name>]: ValueOf<(typeof DEFINITIONS)[Name]> };

@@ -69,7 +69,7 @@ export class ByteReader {
   /** Reads `bytes` bytes, or fewer at end of file. Allocates in steps, so a corrupt length can't exhaust memory. */
   async take(bytes: number): Promise<Uint8Array> {
     const chunks: Uint8Array[] = [];
-    for (let left = bytes; left > 0; ) {
+    for (let left = bytes; left > 0;) {
       const chunk = new Uint8Array(Math.min(MAX_IO_BYTES, left));
       const length = await this.fill(chunk);
       chunks.push(chunk.subarray(0, length));
@@ -133,7 +133,7 @@ export class ByteWriter {
   }
 
   async #write(bytes: Uint8Array): Promise<void> {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const length = Math.min(MAX_IO_BYTES, bytes.length - at);
       at += (await retryOnEagain(() => writeSome(this.#fd, bytes, at, length, null))).bytesWritten;
     }

@@ -30,7 +30,7 @@ export class PinnedRecords {
     if (isPinned(header)) {
       this.count++;
       if ("inband" in header) this.#set(objects);
-      for (const left = contains?.slice() ?? []; left.length > 0; ) {
+      for (const left = contains?.slice() ?? []; left.length > 0;) {
         const child = left.pop()!;
         if (this.has(child)) continue;
         this.#set(child);

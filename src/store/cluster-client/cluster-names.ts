@@ -40,7 +40,7 @@ export class ClusterNames {
     if (typeof target !== "string" || isRefText(target)) return await this.#store.get(target as Target, waiting);
     const deadline = now() + timeoutOf(options);
     const signal = signalOf(options, this.#store.name);
-    for (let last: ObjectRef | undefined; ; ) {
+    for (let last: ObjectRef | undefined; ;) {
       const ref = await countAsWait(this.#find(target, deadline, signal));
       try {
         return await this.#store.get(ref, { ...waiting, timeout: timeUntil(deadline) });

@@ -100,7 +100,7 @@ export class SpilledFile {
     let at = from;
     while (left > 0) {
       const chunk = new Uint8Array(Math.min(left, CHUNK_BYTES));
-      for (let filled = 0; filled < chunk.length; ) {
+      for (let filled = 0; filled < chunk.length;) {
         while (at >= this.#sections[section]!.bytes) at -= this.#sections[section++]!.bytes;
         const piece = chunk.subarray(filled, filled + this.#sections[section]!.bytes - at);
         await this.#read(piece, this.#sections[section]!.at + at);
@@ -128,7 +128,7 @@ export class SpilledFile {
     if (at + to.length > u64(this.#place, DiskPlace.bytes) && to.length > 0)
       throw new RangeError("a buffer lies outside of its object");
     const start = u64(this.#place, DiskPlace.offset) + at;
-    for (let done = 0; done < to.length; ) {
+    for (let done = 0; done < to.length;) {
       const { bytesRead } = await this.#file.read(to, done, to.length - done, start + done);
       if (bytesRead === 0) throw new RangeError("the spill file was truncated");
       done += bytesRead;

@@ -175,7 +175,7 @@ export class PartReader {
 
   // Blocks until a part can be read. A full store may evict its copy of a remote part but keep the containing object.
   #fetch(ref: ObjectRef, mode: ReadMode): Found | Spilled {
-    for (const deadline = now() + PART_FETCH_TIMEOUT_MS; now() < deadline; ) {
+    for (const deadline = now() + PART_FETCH_TIMEOUT_MS; now() < deadline;) {
       try {
         const found = this.#resolve(ref, mode);
         if (!("absent" in found)) return found;

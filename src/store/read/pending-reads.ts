@@ -313,7 +313,7 @@ export class PendingReads {
   #block(target: Target, deadline: number, call: BlockingCall): unknown {
     if (isInProcess()) throw this.#unreachable(target);
     try {
-      for (let absent: Absent | undefined; ; ) {
+      for (let absent: Absent | undefined; ;) {
         if (now() >= deadline) throw this.#timedOut(target);
         this.#gc.serveRequest();
         this.#readiness.block(absent?.parts?.[0] ?? target, call.nextSleepMs(deadline));

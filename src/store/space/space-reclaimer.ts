@@ -94,7 +94,7 @@ export class SpaceReclaimer {
     const begin = now();
     let deadline = begin + (this.#fullTimeoutMs ?? FULL_TIMEOUT_MS.usual);
     const counts = shortage === Code.TABLE_FULL ? this.#refHolders.counts() : undefined;
-    for (let extensions = 0; ; ) {
+    for (let extensions = 0; ;) {
       this.#gc.requestFromOthers();
       // Call the wait even if no time is left, because on timeout it releases the objects of dead processes.
       const left = Math.max(0, Math.ceil(deadline - now()));

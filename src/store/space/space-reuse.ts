@@ -102,7 +102,7 @@ export class SpaceReuse {
     const roundMs = Math.min(this.#maxWaitMs, (WAIT_MS_PER_MIB * bytes) / MIB);
     for (let round = 0; round < MAX_ROUNDS; round++) {
       const before = this.#gc.changes;
-      for (const deadline = now() + roundMs; now() < deadline; ) yield Math.max(1, Math.ceil(deadline - now()));
+      for (const deadline = now() + roundMs; now() < deadline;) yield Math.max(1, Math.ceil(deadline - now()));
       // The counter also changes when one of an object's holders releases it.
       this.#gc.pollSoon();
       if (this.#gc.changes === before) break;

@@ -142,7 +142,7 @@ export class Turn implements Disposable {
       // An update with a ticket skips the local queue: those updates are behind it in the core, and would wait for it.
       if (this.#ticket === 0) await within(before, "waiting for other updates", options, deadline, segment.name);
       this.#enqueue();
-      for (const begin = now(); !this.#isNext(ASYNC); )
+      for (const begin = now(); !this.#isNext(ASYNC);)
         await this.#pause(Math.min(1 + (now() - begin) / 16, TURN_MS.poll), options, deadline, queue);
     } finally {
       leave();

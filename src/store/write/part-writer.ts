@@ -77,7 +77,7 @@ export class PartWriter {
     };
     const slice = new TimeSlice(TIME_SLICE_MS);
     const steps = this.#steps(object, condition);
-    for (let step = steps.next(); !step.done; ) {
+    for (let step = steps.next(); !step.done;) {
       const request = step.value as Request | undefined;
       if (request === undefined && slice.isOver()) await slice.yield();
       step = steps.next(request === undefined ? onLongWork() : await this.#storeAsync(request, partPut, onLongWork));
@@ -147,7 +147,7 @@ export class PartWriter {
     condition?: PutCondition,
   ): boolean {
     const steps = this.#steps(object, condition);
-    for (let step = steps.next(); !step.done; ) {
+    for (let step = steps.next(); !step.done;) {
       const request = step.value as Request | undefined;
       const ref = request === undefined ? condition?.onLongWork?.() : store(request);
       if (ref === null) return false;
@@ -180,7 +180,7 @@ export class PartWriter {
   async #storeAsync({ part, wait }: Request, put: AsyncPut, onLongWork: () => void): Promise<ObjectRef | undefined> {
     if (wait === "none") return this.#store({ part, wait });
     if (wait === "full") return (await this.#objects.writeAsync(part, put)).ref;
-    for (const limit = Math.min(put.deadline, now() + FULL_TIMEOUT_MS.collecting); ; ) {
+    for (const limit = Math.min(put.deadline, now() + FULL_TIMEOUT_MS.collecting); ;) {
       try {
         const deadline = Math.min(limit, now() + FULL_TIMEOUT_MS.usual);
         return (await this.#objects.writeAsync(part, { ...put, deadline })).ref;

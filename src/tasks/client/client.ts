@@ -253,7 +253,7 @@ export abstract class PoolClient implements TaskPool {
 
   /** @internal Wakes up to `count` of the calls that wait for space in the queue. One that finds none would lose its turn. */
   protected wake(count: number): void {
-    for (let woken = 0; this.#waiting.length > 0 && woken < Math.min(count, this.#queueRoom); ) {
+    for (let woken = 0; this.#waiting.length > 0 && woken < Math.min(count, this.#queueRoom);) {
       const { resolve, signal } = this.#waiting.shift()!;
       resolve();
       if (!signal?.aborted) woken++;

@@ -177,7 +177,7 @@ export class Shutdown {
   readonly #holdUntilIdle = async (): Promise<void> => {
     const [pool, { signal }] = [this.#unreferenced!, this.#stopping];
     this.#isHolding = true;
-    for (let isIdle = false; (!isIdle || this.#hasNewCalls) && !signal.aborted; ) {
+    for (let isIdle = false; (!isIdle || this.#hasNewCalls) && !signal.aborted;) {
       this.#hasNewCalls = false;
       await pause(KEEP_ALIVE_POLL_MS, signal);
       if (this.#hasNewCalls || signal.aborted) continue;

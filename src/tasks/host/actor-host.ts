@@ -317,7 +317,7 @@ export class ActorHost {
   async #drain(timeoutMs: number): Promise<void> {
     const hasInstance = () => this.#process !== undefined || this.#state.target !== undefined;
     const isBusy = () => hasInstance() && (this.#isPaused ? this.#state.isBusy : this.callCount > 0);
-    for (const deadline = now() + timeoutMs; isBusy() && now() < deadline; ) await sleep(DRAIN_POLL_MS);
+    for (const deadline = now() + timeoutMs; isBusy() && now() < deadline;) await sleep(DRAIN_POLL_MS);
   }
 
   #versionOf(module: string): string {

@@ -170,7 +170,7 @@ export class LinkedPool extends PoolClient {
   /** @internal The newest unacknowledged calls, whose messages take about `bytes` together. */
   protected lastRequests(bytes: number): Request[] {
     let at = this.#unacknowledged.length;
-    for (let left = bytes; left > 0 && at > 0; ) {
+    for (let left = bytes; left > 0 && at > 0;) {
       const request = this.#unacknowledged[--at]!;
       left -= JSON.stringify(request.call ?? request.message).length + 1;
     }

@@ -235,7 +235,7 @@ async function retryLater(store: Store, result: ObjectRef, failure: Failure, cop
   const retry = (value: Failure | EncodedCopy) =>
     gateOf(store).retry(store => attempt(store, result, value, now() >= overflowAt));
   let outcome = "full";
-  for (const end = now() + FAILURE_SPACE_TIMEOUT_MS; outcome === "full" && now() < end; ) {
+  for (const end = now() + FAILURE_SPACE_TIMEOUT_MS; outcome === "full" && now() < end;) {
     await sleep(FAILURE_RETRY_MS);
     outcome = await retry(copy);
   }

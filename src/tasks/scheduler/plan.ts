@@ -178,7 +178,7 @@ export class Plan {
     const order = new Set<Step>();
     // Schedule a consumer that frees enough space right after its last input, even if it leads to a different sink.
     const append = (first: Step) => {
-      for (const stack = [first]; stack.length > 0; ) {
+      for (const stack = [first]; stack.length > 0;) {
         const step = stack.pop()!;
         order.add(step);
         for (const consumer of step.consumers)
@@ -189,7 +189,7 @@ export class Plan {
     sinks.sort((a, b) => b.priority - a.priority || markOf(a).age - markOf(b).age);
     const isUrgent = (step: Step) => step.priority === sinks[0]!.priority && markOf(step).missing === 0;
     for (const step of steps) if (isUrgent(step) && !order.has(step) && step.isReducing) append(step);
-    for (const stack = sinks.reverse(); stack.length > 0; ) {
+    for (const stack = sinks.reverse(); stack.length > 0;) {
       const step = stack.at(-1)!;
       if (order.has(step)) stack.pop();
       else if (markOf(step).missing === 0) append(step);

@@ -112,7 +112,7 @@ class Round {
       for (const level of [...light.levels]) for (const queue of level.special.values()) this.#assignLight(queue);
     if (ready.size === 0 || (config.isInline && delayedCount > 0)) return this.#wanted;
     for (const worker of this.#workers) if (worker.isFull) this.#assignConsumers(worker);
-    for (let at = 0; at < ready.levels.length; ) {
+    for (let at = 0; at < ready.levels.length;) {
       const level = ready.levels[at]!;
       if (!this.#assignLevel(level)) break;
       // A level that has been emptied is gone.
@@ -161,7 +161,7 @@ class Round {
   // Returns false if jobs are left that lower priorities must not overtake.
   #assignLevel(level: Level): boolean {
     for (const queue of level.special.values()) if (!this.#assignSpecial(queue)) return false;
-    for (let before = 0; level.plainCount !== before; ) {
+    for (let before = 0; level.plainCount !== before;) {
       before = level.plainCount;
       this.#assignPlain(level);
       // A job that has moved to the front may suit a worker that was passed over.
@@ -192,7 +192,7 @@ class Round {
   // Assigns up to `count` jobs to a worker, round-robin across clients.
   #takePlain(level: Level, worker: Worker, count: number): Job[] {
     const jobs: Job[] = [];
-    for (let before = -1; jobs.length > before; ) {
+    for (let before = -1; jobs.length > before;) {
       before = jobs.length;
       for (const queue of level.plain.values()) {
         const job = queue.first!;

@@ -95,7 +95,7 @@ export class Resources {
   #choose(name: string, amount: number): Shares {
     const free = this.free.get(name) ?? [];
     const shares: Shares = new Map();
-    for (let rest = amount; rest > amount * TOLERANCE; ) {
+    for (let rest = amount; rest > amount * TOLERANCE;) {
       const wanted = Math.min(1, rest);
       let best = -1;
       for (const [unit, room] of free.entries()) {

@@ -173,7 +173,7 @@ async function runEach(
     return undefined;
   };
   let rest: never[] | undefined;
-  for (let retries = 0; ; ) {
+  for (let retries = 0; ;) {
     signal.throwIfAborted();
     rest ??= shared ? await resolveArguments(store, await store.get(shared, { signal }), running) : [];
     running.attempt = attempt + retries;
@@ -244,7 +244,7 @@ async function fulfilAll(
   used: UsedArguments,
 ): Promise<void> {
   using copies = new DisposableStack();
-  for (let rest = [...values]; rest.length > 0; ) {
+  for (let rest = [...values]; rest.length > 0;) {
     const waiting = fulfilWhenFits(store, results[rest.length - 1]!, rest.pop(), used);
     if (waiting === undefined) continue;
     try {

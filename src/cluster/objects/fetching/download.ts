@@ -59,7 +59,7 @@ async function streamedDownload(
     for await (const incoming of response.body as unknown as AsyncIterable<Uint8Array>) {
       timer.cancel();
       timer = startTimeout(() => silence.abort(), DOWNLOAD_STALL_TIMEOUT_MS);
-      for (let at = 0; at < incoming.length; ) {
+      for (let at = 0; at < incoming.length;) {
         const size = Math.min(CHUNK_BYTES, bytes - received) + SUM_BYTES;
         const piece = incoming.subarray(at, at + size - filled);
         chunk.set(piece, filled);

@@ -139,7 +139,7 @@ export function request(path: string, init: Init): Promise<Response> {
 
 /** Runs a read, and repeats it after each outage, so that no view has to handle one. @throws ApiError */
 export async function acrossOutages<T>(signal: AbortSignal, read: (signal: AbortSignal) => Promise<T>): Promise<T> {
-  for (let failures = 0; ; ) {
+  for (let failures = 0; ;) {
     const outage = untilOutage();
     try {
       return await read(AbortSignal.any([signal, outage]));
