@@ -467,7 +467,7 @@ describe("the standalone output of Next.js, without its project", () => {
     // A warning about the handler would name it.
     expect(await build("next", project, { ORIGIN: origin.url })).not.toContain("cache-handler.js:");
     // The external copy alone would deploy these dependencies.
-    expect(readFileSync(join(project, ".next/server/app/inlined/route.js.nft.json"), "utf8")).toContain("/esrecurse/");
+    expect(readFileSync(join(project, ".next/server/app/inlined/route.js.nft.json"), "utf8")).toContain("/estraverse/");
     renameSync(join(project, ".next", "standalone"), output);
     copyWithOwnHandlers(output, oracle);
     // This must be the last use of the project.

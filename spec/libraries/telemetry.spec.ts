@@ -10,6 +10,9 @@ setDefaultTimeout(300_000);
 /** Neither sends anything. Without a DSN, Sentry would not patch the loader. */
 const PRELOADS = {
   sentry: `import { init } from "@sentry/node";
+    // On Bun, it always prints this advice.
+    const { warn } = console;
+    console.warn = (...all) => String(all[0]).startsWith("[Sentry] No diagnostics-channel") || warn(...all);
     const transport = () => ({ send: async () => ({}), flush: async () => true });
     init({ dsn: "http://key@sentry.invalid/1", transport, tracesSampleRate: 1, spotlight: false });`,
   opentelemetry: `import { register } from "node:module";
@@ -45,7 +48,9 @@ const PROGRAM = `
 
 for (const runtime of EACH)
   test.each(Object.keys(PRELOADS))(`classes have their names beside %s on ${runtime}`, async name => {
-    const preload = [runtime === "bun" ? "--preload" : "--import", `./telemetry/${name}.js`];
+    // OpenTelemetry's hook needs `register`, which Node.js deprecates.
+    const flags = runtime === "bun" ? ["--preload"] : ["--disable-warning=DEP0205", "--import"];
+    const preload = [...flags, `./telemetry/${name}.js`];
     expect(await project.run([...RUNTIMES[runtime], ...preload], PROGRAM)).toEqual({
       classes: [true, true, true],
       module: "auto:shop/money",

@@ -29,8 +29,6 @@ if (typeof module === "object") module.exports = () => {
     join(__dirname, "../../node_modules/acorn"),
     join(__dirname, "../../../eslint-scope"),
     join(__dirname, "../../node_modules/eslint-scope"),
-    join(__dirname, "../../../esrecurse"),
-    join(__dirname, "../../node_modules/esrecurse"),
     join(__dirname, "../../../estraverse"),
     join(__dirname, "../../node_modules/estraverse"),
     require("acorn"),
