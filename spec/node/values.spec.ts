@@ -97,10 +97,14 @@ describe("on Node.js", () => {
         assert.throws(() => decode(bytes.subarray(0, length)), { code: "ERR_PLASMID_DECODE", message: /runtime's limit/ });
       }`));
 
-  test("a Temporal value is a DecodeError that says what is missing", () =>
-    onNode(`
-      const bytes = Buffer.from("${encode({ at: new Temporal.Instant(0n) }).toHex()}", "hex");
-      assert.throws(() => decode(bytes), { path: "$.at", message: /this runtime has no Temporal.Instant/ });`));
+  test("a Temporal value is read, or in a build without Temporal is a DecodeError that says so", async () => {
+    const bytes = `const bytes = Buffer.from("${encode({ at: new Temporal.Instant(0n) }).toHex()}", "hex");`;
+    await onNode(`${bytes} assert(decode(bytes).at.equals(new Temporal.Instant(0n)));`);
+    await onNode(
+      `${bytes} assert.throws(() => decode(bytes), { path: "$.at", message: /this runtime has no Temporal.Instant/ });`,
+      "--no-harmony-temporal",
+    );
+  });
 
   test("errors keep their codes, stacks and positions, also with frozen intrinsics and without eval", () =>
     onNode(
