@@ -164,7 +164,6 @@ test("the state machine and everything that it imports use no I/O, clock, timer 
   expect(outside.sort()).toEqual([
     "src/base/arrays/binary-search.ts",
     "src/base/async/backoff.ts",
-    "src/runtime/values/maps.ts",
     "src/tasks/protocol/pacing.ts",
     "src/tasks/timeouts.ts",
   ]);
