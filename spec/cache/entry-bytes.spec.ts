@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { packEntry, unpackEntry } from "../../src/cache/entry.ts";
 import { EntryBytes } from "../../src/cache/entry-bytes.ts";
 import { decode, encode } from "../../src/codec/index.ts";
+import { expectSame } from "../codec/same.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 
@@ -25,7 +26,8 @@ function rewrites(value: unknown, before: Numbers, after: Numbers, slots: number
   if (entry === undefined) return false;
   expect(entry).toEqual({ ...unpackEntry(packed)!, value: null });
   const next = packEntry(value, ...after, slots, key);
-  expect(decode(data.slice(0, bytes.write(next)))).toStrictEqual(decode(encode(next)));
+  // The matchers confuse the keys of a Map that are equal objects.
+  expectSame(decode(data.slice(0, bytes.write(next))), decode(encode(next)));
   return true;
 }
 

@@ -72,7 +72,8 @@ test("independent tasks with large results start by priority, then in order", as
 
 test("a held task can be cancelled, and the pool goes on", async () => {
   await using pool = await open("cancelled", 2);
-  const first = lastOf.submit(leaf.submit(1, LEAF_BYTES));
+  // Without a priority, a slow leaf lets the plan put this behind the graph, which cannot finish before it.
+  const first = lastOf.with({ priority: 1 }).submit(leaf.submit(1, LEAF_BYTES));
   const level = leaves(COUNT);
   // Its second argument keeps it from finishing, even if the worker of `first` is slow.
   const last = merge.submit(level.pop()!, meeting.submit(0, 2));
