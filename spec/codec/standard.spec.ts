@@ -5,7 +5,7 @@ import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { encodeError } from "./refused.ts";
 import { expectSame } from "./same.ts";
-import { anything, holed, plain } from "./values.ts";
+import { anything, holed, plain, RESERVED_KEYS } from "./values.ts";
 
 const standard = (value: unknown) => encode(value, { standard: true });
 
@@ -28,8 +28,7 @@ describe("the standard mode", () => {
           return;
         }
         const extensionCodec = { tryToEncode: () => null, decode: onlyTimestamps };
-        // @msgpack/msgpack refuses this key.
-        if (Buffer.from(bytes).includes("__proto__")) return;
+        if (RESERVED_KEYS.some(key => Buffer.from(bytes).includes(key))) return;
         msgpack.decode(bytes, { extensionCodec: extensionCodec as never, mapKeyConverter: String });
       }),
       { numRuns: scaled(100, 1000) },

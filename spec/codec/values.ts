@@ -111,6 +111,9 @@ export const anything = fc.letrec<{ value: unknown }>(tie => ({
   ),
 })).value;
 
+/** The keys that @msgpack/msgpack refuses to decode. */
+export const RESERVED_KEYS = ["__proto__", "constructor", "prototype"];
+
 /** Plain data: what MessagePack has of its own and JavaScript keeps apart. */
 export const plain = fc.letrec<{ value: unknown }>(tie => ({
   value: fc.oneof(
@@ -125,7 +128,7 @@ export const plain = fc.letrec<{ value: unknown }>(tie => ({
     ),
     fc.array(tie("value"), { maxLength: 40 }),
     fc.dictionary(
-      fc.string({ unit: "grapheme" }).filter(k => k !== "__proto__"),
+      fc.string({ unit: "grapheme" }).filter(key => !RESERVED_KEYS.includes(key)),
       tie("value"),
       { maxKeys: 20, noNullPrototype: true },
     ),
