@@ -5,7 +5,7 @@ import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { encodeError } from "./refused.ts";
 import { expectSame } from "./same.ts";
-import { anything, holed, plain, RESERVED_KEYS } from "./values.ts";
+import { anything, hasReservedKey, holed, plain } from "./values.ts";
 
 const standard = (value: unknown) => encode(value, { standard: true });
 
@@ -28,7 +28,7 @@ describe("the standard mode", () => {
           return;
         }
         const extensionCodec = { tryToEncode: () => null, decode: onlyTimestamps };
-        if (RESERVED_KEYS.some(key => Buffer.from(bytes).includes(key))) return;
+        if (hasReservedKey(bytes)) return;
         msgpack.decode(bytes, { extensionCodec: extensionCodec as never, mapKeyConverter: String });
       }),
       { numRuns: scaled(100, 1000) },

@@ -111,8 +111,10 @@ export const anything = fc.letrec<{ value: unknown }>(tie => ({
   ),
 })).value;
 
-/** The keys that @msgpack/msgpack refuses to decode. */
-export const RESERVED_KEYS = ["__proto__", "constructor", "prototype"];
+/** Whether a message may have a key that @msgpack/msgpack refuses to decode. */
+export function hasReservedKey(bytes: Uint8Array): boolean {
+  return ["__proto__", "constructor", "prototype"].some(key => Buffer.from(bytes).includes(key));
+}
 
 /** Plain data: what MessagePack has of its own and JavaScript keeps apart. */
 export const plain = fc.letrec<{ value: unknown }>(tie => ({
@@ -128,7 +130,7 @@ export const plain = fc.letrec<{ value: unknown }>(tie => ({
     ),
     fc.array(tie("value"), { maxLength: 40 }),
     fc.dictionary(
-      fc.string({ unit: "grapheme" }).filter(key => !RESERVED_KEYS.includes(key)),
+      fc.string({ unit: "grapheme" }).filter(k => k !== "__proto__"),
       tie("value"),
       { maxKeys: 20, noNullPrototype: true },
     ),

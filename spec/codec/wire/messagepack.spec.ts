@@ -5,7 +5,7 @@ import fc from "../../support/fast-check.ts";
 import { scaled } from "../../support/long.ts";
 import { encodeIn } from "../in-format.ts";
 import { expectSame } from "../same.ts";
-import { plain } from "../values.ts";
+import { hasReservedKey, plain } from "../values.ts";
 
 const hex = (...parts: (string | Uint8Array)[]) =>
   Uint8Array.fromHex(parts.map(part => (typeof part === "string" ? part.replaceAll(" ", "") : part.toHex())).join(""));
@@ -20,7 +20,11 @@ describe("plain data is encoded as plain MessagePack", () => {
 
   test("@msgpack/msgpack decodes messages of this codec", async () => {
     await fc.assert(
-      fc.property(plain, value => expectSame(msgpack.decode(encode(value)), value, { buffers: true })),
+      fc.property(plain, value => {
+        const bytes = encode(value);
+        fc.pre(!hasReservedKey(bytes));
+        expectSame(msgpack.decode(bytes), value, { buffers: true });
+      }),
       { numRuns: scaled(100, 1000) },
     );
   });
