@@ -88,6 +88,15 @@ export type ActorCalls<T> = {
     : never;
 };
 
+/** Options for defining an actor. */
+export interface ActorDefinitionOptions<A extends unknown[] = never[], T extends object = object> {
+  /**
+   * Creates the instance in place of `new`, from the `args` of `Actor.create`. It is called with the class as `this`, and
+   * awaited before the first call and after each restart. Default: the constructor.
+   */
+  create: (...args: A) => T | PromiseLike<T>;
+}
+
 /**
  * An actor's process or node was lost before the call returned. The call may have partly run. Create the actor again, or
  * give it `restarts`. If a restart has failed, `cause` is what the constructor threw.
@@ -131,7 +140,7 @@ export declare class ActorNotFoundError extends InvalidArgumentError {}
 
 /** Options for creating an actor. */
 export interface ActorOptions<A extends unknown[] = unknown[]> extends ActorPoolOptions {
-  /** The constructor's arguments. Refs among them are replaced by their values. Default: none. */
+  /** The arguments of the constructor, or of `create`. Refs among them are replaced by their values. Default: none. */
   args?: A;
   /** A name under which `lookup` finds the actor. Default: none. */
   name?: string;
@@ -823,6 +832,36 @@ export declare function actor<C extends ActorType>(
   name: string,
   type: C,
 ): Actor<C>;
+
+/**
+ * Defines an actor class with an asynchronous start: `create` replaces `new`, so the constructor may be private.
+ *
+ * @example
+ * ```ts
+ * class Greeter {
+ *   greeting = "";
+ *   static async load(greeting: string) {
+ *     return Object.assign(new Greeter(), { greeting });
+ *   }
+ * }
+ * const Greeting = actor(import.meta, "Greeting", Greeter, { create: Greeter.load });
+ * ```
+ */
+export declare function actor<T extends object, A extends unknown[]>(
+  meta:
+    | ImportMeta
+    | {
+        readonly filename: string;
+      }
+    | {
+        readonly url: string;
+      },
+  name: string,
+  type: NewableFunction & {
+    readonly prototype: object;
+  },
+  options: ActorDefinitionOptions<A, T>,
+): Actor<Extract<new (...args: A) => T, ActorType>>;
 
 /**
  * Whether this process is a pool's worker or an actor. Those import the modules that define tasks, so run the rest of

@@ -137,6 +137,26 @@ export const Visits = actor(
   },
 );
 
+class Scorer {
+  private constructor() {}
+  static async load(_path: string): Promise<Scorer> {
+    return new Scorer();
+  }
+  predict(rows: number[]): number {
+    return rows.length;
+  }
+}
+export const Model = actor(meta, "Model", Scorer, { create: Scorer.load });
+
+export async function useModel(path: ObjectRef<string>) {
+  await using model = await Model.create({ args: [path] });
+  expectType<number>()(await model.predict([1]));
+  // @ts-expect-error: `create` has a parameter.
+  await Model.create();
+  // @ts-expect-error: it is a string.
+  await Model.create({ args: [1] });
+}
+
 export async function useTasks(ref: ObjectRef<Features>) {
   await using pool = await Pool.open("models", { workers: 1 });
   const length = lengthOf.submit(ref);

@@ -5,7 +5,15 @@ import { capturableExports } from "../codec/classes/module-name.ts";
 import { Pool } from "./pool.ts";
 
 export { inspectSerializability } from "../codec/index.ts";
-export { Actor, type ActorOptions, type ActorPoolOptions, type ActorType, actor, sentActor } from "./client/actor.ts";
+export {
+  Actor,
+  type ActorDefinitionOptions,
+  type ActorOptions,
+  type ActorPoolOptions,
+  type ActorType,
+  actor,
+  sentActor,
+} from "./client/actor.ts";
 export type { ActorCallOptions } from "./client/actor-call.ts";
 export { type ActorCalls, type ActorProxy, actorProxy, type BoundActor } from "./client/actor-proxy.ts";
 export { PoolClient } from "./client/client.ts";

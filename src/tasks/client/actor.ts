@@ -1,5 +1,5 @@
 import { basename } from "node:path";
-import { checkOptions, checkString, showValue } from "../../base/arguments.ts";
+import { checkOptions, checkString, showValue, wrongType } from "../../base/arguments.ts";
 import { backoffDelay } from "../../base/async/backoff.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
@@ -13,6 +13,7 @@ import {
   Definitions,
   type Identity,
   localPathOf,
+  type ModuleMeta,
   pathOf,
   withoutFingerprints,
 } from "../protocol/definitions.ts";
@@ -30,6 +31,15 @@ import type { SubmitOptions, Submitted } from "./task.ts";
 /** A class that can be used as an actor. */
 export type ActorType = new (...args: never[]) => object;
 
+/** Options for defining an actor. */
+export interface ActorDefinitionOptions<A extends unknown[] = never[], T extends object = object> {
+  /**
+   * Creates the instance in place of `new`, from the `args` of `Actor.create`. It is called with the class as `this`, and
+   * awaited before the first call and after each restart. Default: the constructor.
+   */
+  create: (...args: A) => T | PromiseLike<T>;
+}
+
 /** Selects the pool in which an actor is created or looked up. */
 export interface ActorPoolOptions {
   /** The pool to use. Default: `Pool.current`. */
@@ -38,7 +48,7 @@ export interface ActorPoolOptions {
 
 /** Options for creating an actor. */
 export interface ActorOptions<A extends unknown[] = unknown[]> extends ActorPoolOptions {
-  /** The constructor's arguments. Refs among them are replaced by their values. Default: none. */
+  /** The arguments of the constructor, or of `create`. Refs among them are replaced by their values. Default: none. */
   args?: A;
   /** A name under which `lookup` finds the actor. Default: none. */
   name?: string;
@@ -75,6 +85,7 @@ const ACTOR_OPTIONS = {
 } as const;
 const CREATE_OPTION_NAMES = new OptionNames<ActorOptions>("create", ACTOR_OPTIONS);
 const GET_OR_CREATE_OPTION_NAMES = new OptionNames<ActorOptions>("getOrCreate", ACTOR_OPTIONS);
+const DEFINITION_OPTION_NAMES = new OptionNames<ActorDefinitionOptions>("actor", { create: 1 });
 const LOOKUP_OPTION_NAMES = new OptionNames<ActorPoolOptions>("lookup", { pool: 1 });
 const LIST_OPTION_NAMES = new OptionNames<ActorPoolOptions>("list", { pool: 1 });
 
@@ -133,9 +144,12 @@ export class Actor<C extends ActorType> {
   readonly type: C;
   /** @internal */
   readonly identity: Identity;
+  /** @internal See `ActorDefinitionOptions.create`. */
+  readonly factory: ActorDefinitionOptions["create"] | undefined;
 
   /** @internal Use `actor`. */
-  constructor(module: string, identity: Identity, type: C) {
+  constructor(module: string, identity: Identity, type: C, factory?: ActorDefinitionOptions["create"]) {
+    this.factory = factory;
     this.module = module;
     this.identity = identity;
     this.name = withoutFingerprints(identity.key);
@@ -290,7 +304,34 @@ export function actor<C extends ActorType>(
   meta: ImportMeta | { readonly filename: string } | { readonly url: string },
   name: string,
   type: C,
-): Actor<C> {
+): Actor<C>;
+/**
+ * Defines an actor class with an asynchronous start: `create` replaces `new`, so the constructor may be private.
+ *
+ * @example
+ * ```ts
+ * class Greeter {
+ *   greeting = "";
+ *   static async load(greeting: string) {
+ *     return Object.assign(new Greeter(), { greeting });
+ *   }
+ * }
+ * const Greeting = actor(import.meta, "Greeting", Greeter, { create: Greeter.load });
+ * ```
+ */
+export function actor<T extends object, A extends unknown[]>(
+  meta: ImportMeta | { readonly filename: string } | { readonly url: string },
+  name: string,
+  type: NewableFunction & { readonly prototype: object },
+  options: ActorDefinitionOptions<A, T>,
+): Actor<Extract<new (...args: A) => T, ActorType>>;
+export function actor(
+  meta: ModuleMeta,
+  name: string,
+  given: NewableFunction,
+  options?: ActorDefinitionOptions,
+): Actor<ActorType> {
+  const type = given as ActorType;
   const module = pathOf(meta);
   if (module === undefined || typeof name !== "string" || name === "" || typeof type !== "function") {
     throw new InvalidArgumentError(
@@ -299,7 +340,11 @@ export function actor<C extends ActorType>(
       `write actor(import.meta, "Name", class { … }), or pass module in CommonJS${module ? "" : `. ${bundledMetaAdvice()}`}`,
     );
   }
-  return definedActors.add(meta, name, type, identity => new Actor(module, identity, type)) as Actor<C>;
+  checkOptions(options, "{ create: Model.load }", DEFINITION_OPTION_NAMES);
+  const create = options?.create;
+  if (create !== undefined && typeof create !== "function")
+    throw wrongType("create", create, "a function that returns the instance, or a promise for it");
+  return definedActors.add(meta, name, type, identity => new Actor(module, identity, type, create), create);
 }
 
 /** @internal Deserializes an actor definition. Encoded data refers to this function by name. */

@@ -86,7 +86,7 @@ export interface Identity {
 interface Definition<T> extends Identity {
   key: string;
   value: T;
-  readonly code: Callable;
+  readonly code: readonly Callable[];
   /** Hash of the source text. */
   readonly text: string;
   /** Hash of the top-level statement that created this definition, and of how many it had created before. */
@@ -108,15 +108,16 @@ export class Definitions<T> {
   /** Grows whenever a module with definitions is evaluated. */
   loadCount = 0;
 
-  /** Registers the value that `create` returns. `code` is its function or class. */
-  add(meta: ModuleMeta, name: string, code: Callable, create: (identity: Identity) => T): T {
+  /** Registers the value that `create` returns. `main` is its function or class, and `factory` instantiates that class. */
+  add(meta: ModuleMeta, name: string, main: Callable, create: (identity: Identity) => T, factory?: Callable): T {
+    const code: readonly Callable[] = factory === undefined ? [main] : [main, factory];
     const { definitions, countsBySite } = this.#groupOf(meta, name);
     definingCopies.set(pathOf(meta)!, PACKAGE_ROOT);
     // Only Bun's own `import.meta` inherits this. Bun doesn't list a module while it runs, which would look like a bundle.
     if (!("path" in meta) || Object.hasOwn(meta, "path")) claimed.add(pathOf(meta)!);
-    const text = hash(Function.prototype.toString.call(code));
+    const text = hash(code.map(part => Function.prototype.toString.call(part)).join("\n"));
     const sameSource = definitions.filter(other => other.text === text);
-    const same = sameSource.find(other => other.code === code || isSelfContained(code));
+    const same = sameSource.find(other => code.every((part, i) => part === other.code[i] || isSelfContained(part)));
     if (same !== undefined) {
       same.value = create(same);
       return same.value;

@@ -1,3 +1,5 @@
+import { isPromise } from "node:util/types";
+import { showValue } from "../../base/arguments.ts";
 import { attempt } from "../../base/attempt.ts";
 import { reader } from "../../codec/automatic/reader.ts";
 import { refAt } from "../../object/ref.ts";
@@ -6,7 +8,7 @@ import { inEmptyContext } from "../../runtime/context/empty-context.ts";
 import { nextTurn, now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import { actorProcess, definedActors } from "../client/actor.ts";
+import { type Actor, type ActorType, actorProcess, definedActors } from "../client/actor.ts";
 import { membersOf } from "../client/actor-members.ts";
 import { Cancellation, contextOf, runInContext } from "../client/context.ts";
 import { isIterator } from "../client/returned.ts";
@@ -36,6 +38,19 @@ type QueuedCall = CallMessage & { copiedArgs?: unknown };
 function disposerOf(object: Instance): (() => unknown) | undefined {
   const method = object[Symbol.asyncDispose] ?? object[Symbol.dispose];
   return typeof method === "function" ? method.bind(object) : undefined;
+}
+
+async function instantiate({ name, type, factory }: Actor<ActorType>, args: never[]): Promise<{ object: Instance }> {
+  const object: unknown = factory === undefined ? new type(...args) : await factory.apply(type, args);
+  if (isPromise(object)) {
+    object.catch(ignore);
+    const advice = `Move the asynchronous work into a static method, and write actor(import.meta, "${name}", TheClass, { create: TheClass.load })`;
+    throw new TypeError(`the constructor of actor "${name}" returned a promise. ${advice}`);
+  }
+  if (Object(object) !== object)
+    throw new TypeError(`the create function of actor "${name}" returned ${showValue(object)}. Return the instance`);
+  // Wrapped, because the instance may have a method named `then`.
+  return { object: object as Instance };
 }
 
 /** Constructs one actor and runs its calls in order. */
@@ -140,21 +155,23 @@ export class ActorRunner {
         actorProcess.isImporting = true;
         await importModule(file ?? module).finally(() => (actorProcess.isImporting = false));
       }
-      const Type = definedActors.find(module, type)?.type;
-      if (Type === undefined) {
+      const definition = definedActors.find(module, type);
+      if (definition === undefined) {
         const why = definedActors.conflictOf(module, type) ?? `does not define the actor "${type}"`;
         throw new Error(`the module ${module} ${why}`);
       }
       const values = await resolveArguments(this.#store, (await this.#store.get(refAt(args))) as unknown[]);
       const context = contextOf(type, undefined, this.#life, this.#assignmentOf(CONSTRUCTOR_CALL));
-      const object = runInContext(context, () => new Type(...values) as Instance);
+      const { object } = await runInContext(context, () => instantiate(definition, values));
       const { onRestart } = isRestart ? object : ({} as Instance);
       if (typeof onRestart === "function") await runInContext(context, () => onRestart.call(object));
-      this.#object = object;
       this.#undisposed = object;
+      // An actor in the host's process can be stopped while it starts, and nothing else would dispose of it then.
+      if (this.#life.isAborted) return void (await this.runDisposer());
+      this.#object = object;
       const traits: ActorTraits = {
         hasWith: typeof object.with === "function",
-        members: attempt(() => membersOf(object, Type)),
+        members: attempt(() => membersOf(object, definition.type)),
         isDisposable: disposerOf(object) !== undefined,
       };
       pendingOf(this.#store).fulfil(refAt(made), traits);
