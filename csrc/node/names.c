@@ -19,7 +19,6 @@ enum {
 	NAMES_SHIFT = 10,
 	NAMES_MASK = 0x3ff,
 	IS_DICTIONARY = 1 << 21,
-	IS_EXTENSIBLE = 1 << 27,
 	/* Results of read_hidden_class. */
 	UNKNOWN = 0,
 	BARE_ARRAY = 1,
@@ -77,7 +76,7 @@ static uint16_t type_of(uintptr_t object) {
 /* `empty` is the address of the storage that all objects without elements share. */
 static int32_t classify(uintptr_t object, uintptr_t empty) {
 	uint32_t bits = field_of_map(object, BITS_OFFSET);
-	if ((bits & (IS_DICTIONARY | IS_EXTENSIBLE)) != IS_EXTENSIBLE)
+	if (bits & IS_DICTIONARY)
 		return UNKNOWN;
 	int32_t names = (int32_t)(bits >> NAMES_SHIFT & NAMES_MASK);
 	if (type_of(object) == array_type)

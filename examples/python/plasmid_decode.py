@@ -22,7 +22,7 @@ class DecodeError(Exception):
 class JsValue:
     """An object with no Python equivalent. `type` names it; other attributes hold its contents."""
 
-    cls, lock, extra = None, 0, ()
+    cls, extra = None, ()
 
     def __init__(self, type, **fields):
         self.type = type
@@ -35,16 +35,16 @@ class JsValue:
 class Array(list):
     """A JavaScript array, in which `HOLE` marks a missing element.
 
-    `extra` lists the array's named properties as (key, flags, value).
+    `extra` lists the array's named properties as (key, is_enumerable, value).
     """
 
-    cls, lock, extra = None, 0, ()
+    cls, extra = None, ()
 
 
 class Object(dict):
     """A plain object."""
 
-    cls, lock, extra = None, 0, ()
+    cls, extra = None, ()
 
 
 class BigInt(int):
@@ -342,9 +342,10 @@ class Decoder:
         parts = self.parts()
         if len(parts) < 4 or len(parts) != 4 + 2 * len(parts[3]) or not hasattr(parts[0], "extra"):
             self.fail("malformed object with extra properties")
-        result, result.cls, result.lock = parts[0], parts[1], parts[2]
+        result, result.cls = parts[0], parts[1]
         result.extra = [
-            (parts[4 + 2 * i], int(flags), parts[5 + 2 * i]) for i, flags in enumerate(parts[3])
+            (parts[4 + 2 * i], int(flags) & 2 != 0, parts[5 + 2 * i])
+            for i, flags in enumerate(parts[3])
         ]
         return result
 
@@ -558,11 +559,6 @@ def date_of(ms):
     return JsValue("Date", ms=None if ms != ms else int(ms))
 
 
-def frozen(value):
-    value.lock = 3
-    return value
-
-
 def split_kind(values):
     """Splits the contents of a shape or object into its kind, and the rest."""
     size = 0 if not values or isinstance(values[0], str) else 3 if values[0] & 4 else 1
@@ -579,7 +575,7 @@ def object_of(kind, members):
         value = JsValue("instance", entries=[(None, class_named(*kind[1:])), *members])
     else:
         value = JsValue("null", members=dict(members)) if kind[0] & 2 else Object(members)
-    return frozen(value) if kind[0] & 1 else value
+    return value
 
 
 class Item:
@@ -625,7 +621,7 @@ class Item:
         if tag == 0xCB:
             return self.shared[self.take(1)[0]]
         if tag == 0xCA:
-            return frozen(date_of(*struct.unpack("<d", self.take(8))))
+            return date_of(*struct.unpack("<d", self.take(8)))
         if tag < 0xE0:
             code = "<" + "hidqd"[tag - 0xC4]
             (number,) = struct.unpack(code, self.take(struct.calcsize(code)))
@@ -641,10 +637,8 @@ class Item:
             return str(self.data, ("ascii", "utf-8", "utf-16-le")[tag & 3], "surrogatepass")
         if tag == 0xE3:
             return BigInt(bytes(self.data), 16)
-        if tag == 0xE4:
+        if tag in (0xE4, 0xE8):
             return self.elements(self.varint())
-        if tag == 0xE8:
-            return frozen(self.elements(self.varint()))
         if tag == 0xE5:
             kind, names = split_kind(Item(self.layout, "shapes", self.varint()).values())
             return object_of(kind, list(zip(names, self.elements(len(names)))))

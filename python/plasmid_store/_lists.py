@@ -124,7 +124,9 @@ def _numbers(items: np.ndarray) -> list[Any]:
     values: list[Any] = items.tolist()
     if items.dtype.kind != "f":
         return values
-    whole = (items == np.rint(items)) & (np.abs(items) <= MAX_SAFE_INTEGER)
+    with np.errstate(invalid="ignore"):  # A signalling NaN is a value like any other.
+        items = items.astype(np.float64, copy=False)
+        whole = (items == np.rint(items)) & (np.abs(items) <= MAX_SAFE_INTEGER)
     whole &= (items != 0) | ~np.signbit(items)
     if not whole.any():
         return values

@@ -146,19 +146,18 @@ class Describer {
     return { type: "Array", items: Array.from(value, (item, i) => (i in value ? this.value(item) : ["hole"])) };
   }
 
-  /** Describes the extras of an object: class, lock and further properties. */
+  /** Describes the extras of an object: class and further properties. */
   private around(value: object, own: (key: string | symbol) => boolean): Record<string, Description> {
     if (typeof value === "function" || value instanceof OpaqueValue || value instanceof OpaqueName) return {};
     const around: Record<string, Description> = {};
     const maker = classBeside(value);
     if (maker !== null) around.class = this.object(maker);
-    const lock = Object.isExtensible(value) ? 0 : isFrozen(value) ? 3 : Object.isSealed(value) ? 2 : 1;
-    if (lock > 0) around.lock = lock;
+    // No decoded object is locked, so no vector has this.
+    if (!Object.isExtensible(value)) around.isLocked = true;
     const extra: Description[] = [];
     // The message has only the result of a reduce method, whatever properties the object has.
     const keys = REDUCE in value ? [] : Reflect.ownKeys(value);
-    const beside = keys.filter(key => !own(key) && key !== OPAQUE_CLASS);
-    for (const key of [...beside, ...keys.filter(key => own(key) && isFixed(value, key, lock))]) {
+    for (const key of keys.filter(key => !own(key) && key !== OPAQUE_CLASS)) {
       const { value: member, writable, enumerable, configurable } = Object.getOwnPropertyDescriptor(value, key)!;
       const flags = (writable ? 1 : 0) + (enumerable ? 2 : 0) + (configurable ? 4 : 0);
       extra.push([this.value(key), flags, this.value(member)]);
@@ -240,20 +239,6 @@ function describeBuffer(value: ArrayBuffer): Record<string, Description> {
 
 function isArrayKey(key: string | symbol): boolean {
   return key === "length" || (typeof key === "string" && String(Number(key) >>> 0) === key && key !== "4294967295");
-}
-
-/** Whether a member can't be written to, or taken away, though the lock would not forbid it. */
-function isFixed(value: object, key: string | symbol, lock: number): boolean {
-  const isBuiltin = basePrototypeOf(Object.getPrototypeOf(value) ?? {}) !== null && !Array.isArray(value);
-  if (lock === 3 || isBuiltin) return false;
-  const { writable, enumerable, configurable } = Object.getOwnPropertyDescriptor(value, key)!;
-  if (!enumerable) return Array.isArray(value) && key === "length" && !writable;
-  return !writable || (!configurable && lock !== 2);
-}
-
-/** V8 overlooks the writable length of an empty array. */
-function isFrozen(value: object): boolean {
-  return Object.isFrozen(value) && Object.getOwnPropertyDescriptor(value, "length")?.writable !== true;
 }
 
 function isHidden(value: object, key: string): boolean {

@@ -21,8 +21,6 @@ type Compare = (left: never, right: never, graph: Comparison, place: Place) => s
 export interface Ignoring {
   /** Which buffers the views are on: other libraries give views of the message. False by default. */
   buffers?: boolean;
-  /** Whether properties can be written and configured: plain objects are not asked for that, property by property. False by default. */
-  flags?: boolean;
 }
 
 /** Returns the first difference and its path; null if there is none. */
@@ -31,8 +29,8 @@ export function difference(left: unknown, right: unknown, ignoring: Ignoring = {
 }
 
 /**
- * Compares two graphs. They are the same if a one-to-one map between their objects preserves all that a program can see. This includes types,
- * prototypes, own properties with their order and flags, holes, -0, contents, frozen state, and the offsets of views in shared buffers.
+ * Compares two graphs. They are the same if a one-to-one map between their objects preserves all that a program can read. This includes types,
+ * prototypes, own properties with their order and enumerability, holes, -0, contents, and the offsets of views in shared buffers.
  */
 class Comparison {
   private readonly queue: Pair[] = [];
@@ -92,9 +90,6 @@ class Comparison {
     if (typeof left === "function") {
       if (left !== right && String(left) !== String(right)) return "another function";
     }
-    for (const state of ["isFrozen", "isSealed", "isExtensible"] as const) {
-      if (Object[state](left) !== Object[state](right)) return `Object.${state}() differs`;
-    }
     return this.compareContents(left, right, pair) ?? this.compareProperties(left, right, pair);
   }
 
@@ -115,9 +110,7 @@ class Comparison {
     for (const name of mine) {
       const here = Object.getOwnPropertyDescriptor(left, name)!;
       const there = Object.getOwnPropertyDescriptor(right, name)!;
-      for (const flag of this.ignoring.flags === true ? KEPT_FLAGS : ALL_FLAGS) {
-        if (here[flag] !== there[flag]) return `${label(name)} differs in being ${flag}`;
-      }
+      if (here.enumerable !== there.enumerable) return `${label(name)} differs in being enumerable`;
       // Most properties are equal primitives, which need no place in the queue.
       if (
         !isObject(here.value) &&
@@ -134,9 +127,6 @@ class Comparison {
     return null;
   }
 }
-
-const KEPT_FLAGS = ["enumerable"] as const;
-const ALL_FLAGS = ["enumerable", "configurable", "writable"] as const;
 
 function pathOf(place: Place): string {
   const steps: string[] = [];

@@ -24,7 +24,7 @@ const SAMPLES: Record<string, () => unknown> = {
   },
   "shaped instances": () => list(30, i => new Point(i, -i)),
   "shaped objects without prototype": () => list(20, position => Object.assign(Object.create(null), { position })),
-  "shaped objects with extras": () => list(20, position => Object.freeze({ position, flags: "7" })),
+  "shaped objects with extras": () => list(20, position => ({ position, flags: "7", [Symbol.for("extra")]: 1 })),
   "repeated strings": () =>
     list(12, i => [WORDS[i % 4], new Map([[WORDS[(i + 1) % 4], WORDS[0]]]), { "first word": WORDS[(i + 2) % 4] }]),
   "strings between parsed parts": () => list(12, i => [WORDS[i % 3], parsed(i + 1), `only here ${i >> 1}`]),

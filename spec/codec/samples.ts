@@ -187,7 +187,7 @@ export const containers: readonly Container[] = [
 const hidden = <T extends object>(object: T, flags: PropertyDescriptor = {}): T =>
   Object.defineProperty(object, "hidden", { value: [1], ...flags });
 
-/** Objects with extras: a class, further properties, a lock. */
+/** Objects with extras: a class or further properties. The stored vectors of the frozen ones have extras too. */
 export const adorned: readonly Sample[] = [
   sample("frozen object", () => Object.freeze({ a: [1] })),
   sample("sealed array", () => Object.seal([1, { a: 1 }])),

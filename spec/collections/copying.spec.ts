@@ -86,7 +86,11 @@ describe("copying", () => {
     const refs = numbered(300, id => ({ [REFERENCE_MARK]: true, id })).map(([, ref]) => ref);
     const rows = (i: number) => new Float64Array(5000).fill(i);
     const kept = { rows: rows(2), whole: rows(3).buffer, refs: new Set([refs[299], rows(4)]), ref: refs[7] };
-    const source = layoutFrom([...products(100), ["dropped", Object.freeze([refs, rows(1)])], ["kept", kept]]);
+    const source = layoutFrom([
+      ...products(100),
+      ["dropped", { __proto__: null, refs, rows: rows(1) }],
+      ["kept", kept],
+    ]);
     const copy = merge([source], item => item === 101);
     expect(open(copy).get("kept")).toEqual(kept);
     expect(copy).toMatchObject({ version: 1, refs: [refs[299], refs[7]] });

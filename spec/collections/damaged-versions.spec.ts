@@ -26,7 +26,7 @@ const KEYS: Key[] = [...Array.from({ length: 36 }, (_, i) => `sku-${i}`), 1, 1n,
 function tablesOf(sorted: boolean): Layout[] {
   return layersOf<SharedMap>(
     SharedMap.from<Key, unknown>([...products(30), [1, new Uint8Array(32_768)]], { sorted }),
-    map => map.with(KEYS.slice(28).map((key, i) => [key, key === 1 ? null : ROWS["frozen rows"](i)])),
+    map => map.with(KEYS.slice(28).map((key, i) => [key, key === 1 ? null : ROWS["rows without a prototype"](i)])),
     map => map.without(["sku-3", "sku-31"]),
     map => map.with([["sku-3", new Map([[1, 2]])]]),
   );

@@ -48,10 +48,10 @@ describe("compact rows", () => {
     const cyclic = Object.freeze({ all: [] as unknown[] });
     cyclic.all.push(cyclic);
     const versionOf = (value: unknown) => layoutOf(SharedList.from([value, value])).version;
-    expect([order(1), new Map(), Object.seal({ a: 1 }), cyclic, SharedList.from([1])].map(versionOf)).toEqual([
+    expect([order(1), new Map(), Object.freeze({ a: 1 }), cyclic, SharedList.from([1])].map(versionOf)).toEqual([
       1, 1, 1, 1, 1,
     ]);
-    expect(versionOf(new Map([[1, SharedList.from([Object.freeze({})])]]))).toBe(2);
+    expect(versionOf(new Map([[1, SharedList.from([Object.create(null)])]]))).toBe(2);
   });
 
   test("objects with the same names keep their own kinds", () => {

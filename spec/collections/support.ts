@@ -78,16 +78,10 @@ register("spec.collections.Order", Order);
 /** The rows that version 1 embeds as messages. */
 export const ROWS = {
   "rows without a prototype": (i: number): object => ({ __proto__: null, ...order(i) }),
-  "frozen rows": (i: number): object => Object.freeze(order(i)),
-  "deeply frozen rows": (i: number): object => Object.freeze(mapValues(order(i), Object.freeze)),
   "class instances": (i: number): object => Object.assign(new Order(), order(i)),
   "rows that repeat a Date": (i: number): object => (one => ({ ...one, updated: one.created }))(order(i)),
   "rows that repeat an array": (i: number): object => (one => ({ ...one, notes: one.tags }))(order(i)),
 };
-
-function mapValues(object: object, convert: (value: unknown) => unknown): object {
-  return Object.fromEntries(Object.entries(object).map(([name, value]) => [name, convert(value)]));
-}
 
 const CONTAINERS: readonly (() => object)[] = [
   () => ({}),

@@ -103,7 +103,9 @@ test("plasmid get reads a version, and plasmid ls labels its parts with its name
 
 test("a flattened message has no parts, and an envelope for its collections of version 2", async () => {
   const store = freshStore();
-  const rows = SharedMap.from(Array.from({ length: 1000 }, (_, i) => [i, ROWS["frozen rows"](i)] as const));
+  const rows = SharedMap.from(
+    Array.from({ length: 1000 }, (_, i) => [i, ROWS["rows without a prototype"](i)] as const),
+  );
   const ref = store.put({ catalog: newVersion(), rows, names: Array(100).fill("a repeated string") });
   using messages = openMessages(store.name, { directory });
   const stored = messages.peek(String(ref)) as EncodedValue;
@@ -120,7 +122,7 @@ test("HTTP and the page get a plain collection in the version that is stored", a
   using store = Store.open("main", { directory: folder.path, mustExist: true });
   const catalog = newVersion();
   store.put(catalog, named("catalog"));
-  store.put(SharedMap.from({ a: ROWS["frozen rows"](1) }), named("rows"));
+  store.put(SharedMap.from({ a: ROWS["rows without a prototype"](1) }), named("rows"));
   store.put(SharedSet.from([["a", 1]]), named("index"));
   const get = (path: string, accept = "application/json") =>
     server.fetch(`/v1/stores/main/${path}`, { headers: { accept } });

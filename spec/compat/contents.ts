@@ -68,7 +68,7 @@ export interface SalesChange {
 /** The changes that lead to the versions `sales/0` to `sales/2`. Their sizes differ so much that no layers are merged. */
 export function salesChanges(): SalesChange[] {
   const keyOf = (id: number) => [["DE", "FR", "DEU"][id % 3]!, id];
-  // Frozen rows need version 2 of the collection format, as array keys do.
+  // Releases before 0.10 recorded that these rows are frozen.
   const rowsOf = (length: number, idOf: (i: number) => number, price: number) =>
     Array.from({ length }, (_, i): [SalesKey, unknown] => [
       keyOf(idOf(i)),

@@ -128,7 +128,7 @@ function expectSales({ map, sorted, set }: Sales, changes: SalesChange[]): void 
   expect(removed.filter(key => map.has(key) || sorted.has(key) || set.has(key))).toEqual([]);
   const german = inOrder.filter(([key]) => typeof key !== "string" && key[0] === "DE");
   expect([[...sorted.withPrefix(["DE"])], set.countWithPrefix(["DE"])]).toEqual([german, german.length]);
-  expect([Object.isFrozen(map.get(["FR", 7])), map.getIn(["FR", 7], "price", "net")]).toEqual([true, 1]);
+  expect([Object.isFrozen(map.get(["FR", 7])), map.getIn(["FR", 7], "price", "net")]).toEqual([false, 1]);
 }
 
 describe.each(LATER_RELEASES.map(release => [release.name, release] as const))("data of %s", (_, release) => {

@@ -104,7 +104,7 @@ test("the codec reads hidden classes through the addon, unless that fails its te
       if (globalThis.isWrong) module.exports.readHiddenClass = () => 3;
     };
     using store = Store.open("classes", { capacity: "16MiB", lifetime: "last-close" });
-    console.log(Object.isFrozen(store.peek(store.put([Object.freeze({ a: 1 })]))[0]), calls > 0);`,
+    console.log(store.peek(store.put([Object.defineProperty({ a: 1 }, "b", { value: 2 })]))[0].b === 2, calls > 0);`,
   );
   expect(await outputOf('import("./classes.mjs")')).toBe("true true\n");
   expect(await outputOf('globalThis.isWrong = true; import("./classes.mjs")')).toBe("true false\n");

@@ -61,10 +61,7 @@ const VALUES: Record<string, [value: unknown, facts?: (value: any) => unknown]> 
   packed: [[list(300, i => ({ id: i, at: new Date(i), text: `é${i % 7}`, xy: [i, i / 3] })), list(99, String)]],
   sparse: [Object.assign([], { 7: 1, 200000: 2 }), array => [array.length, Object.entries(array)]],
   cycle: [cycle, object => object.self[0] === object],
-  frozen: [
-    [Object.freeze({ a: 1 }), Object.preventExtensions([])],
-    ([object, array]) => [Object.isFrozen(object), Object.getOwnPropertyDescriptor(array, "length")],
-  ],
+  frozen: [[Object.freeze({ a: 1 }), Object.preventExtensions([])]],
   bytes: [[Buffer.from("abc"), Buffer.from("def"), Float16Array.of(1.5), BigInt64Array.of(-1n), new ArrayBuffer(3)]],
   views: [[new Uint16Array(buffer, 8, 2), new DataView(buffer, 9, 4)], ([a, b]) => [[...a], a.buffer === b.buffer]],
   others: [[new Date(-1), /(?<a>b)/dv, Object(1n), Object("ab")]],

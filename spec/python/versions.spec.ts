@@ -97,7 +97,7 @@ print([at for at, (layered, plain) in enumerate(cases) if repr(list(answers(laye
 pythonTest("get reads the parts, which stay until the collection is dropped", async () => {
   const store = freshStore();
   using ref = store.put(7);
-  const shop = { catalog: newCatalog(), rows: SharedList.from(range(3000, ROWS["frozen rows"])), ref };
+  const shop = { catalog: newCatalog(), rows: SharedList.from(range(3000, ROWS["rows without a prototype"])), ref };
   store.put(shop, { name: "shop", pin: "name" })[Symbol.dispose]();
   const program = `
 shop = store.peek("shop")
@@ -138,7 +138,7 @@ pythonTest("put refers to the parts that its store has, and copies the others", 
   const [store, other] = [freshStore(), freshStore()];
   const catalog = newCatalog();
   store.put(catalog, { name: "catalog", pin: "name" })[Symbol.dispose]();
-  store.put(SharedList.from(range(2, ROWS["frozen rows"])), { name: "rows", pin: "name" });
+  store.put(SharedList.from(range(2, ROWS["rows without a prototype"])), { name: "rows", pin: "name" });
   const program = `
 import pickle
 catalog = store.get("catalog")

@@ -401,7 +401,7 @@ test("the `using` block of a frozen ref exits without an error", () => {
 });
 
 // On Node.js, the addon that a store loads recognizes ordinary arrays by their hidden class.
-test("an array with any kind of elements keeps its properties and its integrity level", () => {
+test("an array with any kind of elements keeps its properties, and can be modified", () => {
   const store = freshStore();
   const changes: ((array: unknown[]) => unknown)[] = [
     array => array,
@@ -412,11 +412,15 @@ test("an array with any kind of elements keeps its properties and its integrity 
     Object.seal,
     Object.freeze,
   ];
-  const traitsOf = (array: object) => [Object.getOwnPropertyDescriptors(array), Object.isExtensible(array)];
+  const traitsOf = (array: object) => [
+    Object.keys(array),
+    Reflect.ownKeys(array).map(key => [key, Reflect.get(array, key)]),
+  ];
   for (const change of changes) {
     for (const json of ["[]", "[1]", "[0.5]", '["a"]']) {
       const arrays = [JSON.parse(json), JSON.parse(json).concat(new Array(1))].map(change) as object[];
-      expect(store.peek<object[]>(store.put(arrays))!.map(traitsOf)).toEqual(arrays.map(traitsOf));
+      const read = store.peek<object[]>(store.put(arrays))!;
+      expect([read.map(traitsOf), read.every(Object.isExtensible)]).toEqual([arrays.map(traitsOf), true]);
     }
   }
 });

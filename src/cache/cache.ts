@@ -437,7 +437,7 @@ export class Cache<T = unknown> implements Disposable {
     if (found !== undefined) decoded.delete(prefix, key);
     const ref = decoded.shouldCache() ? objects.find(name) : undefined;
     const built = builtObjects();
-    const views = decoded.isShared ? new DecodedViews(true) : undefined;
+    const views = decoded.isShared ? new DecodedViews() : undefined;
     const entry = ref && this.#entries.read(name, key, this.#levels, ref, views);
     const hasBuilt = builtObjects() !== built;
     if (entry !== undefined && !decoded.isShared && hasBuilt) return entry;

@@ -13,7 +13,9 @@ interface ObjectType {
   readonly prototypes: readonly object[];
   /** Tests an object's internal slots, ignoring its prototype. Omitted by types without internal slots. */
   isInstance?(value: object): boolean;
-  /** Fast check that an instance is extensible and has no own properties. May return false if unsure. */
+  /** The methods and setters that change an instance even if it is frozen. */
+  readonly mutators?: readonly string[];
+  /** Fast check that an instance has no own properties. May return false if unsure. */
   isBare?(value: object): boolean;
   /** Returns an equivalent object with no subclass or own properties, which could override the built-in getters. */
   unwrap?(value: object): object;

@@ -23,6 +23,7 @@ export const BIGINT64 = 0xc7;
 export const DATE = 0xc8;
 /** A tombstone, which replaces the value in a layer of changes. This and the next two tags need version 2. */
 export const DELETED = 0xc9;
+/** Read like `DATE`. Only releases before 0.10 wrote this, `FROZEN_ARRAY` and `IS_FROZEN`. */
 export const FROZEN_DATE = 0xca;
 /** Followed by the number of one of the objects that a `SHARING` lists. */
 export const SHARED = 0xcb;

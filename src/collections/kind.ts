@@ -1,20 +1,17 @@
-import { constantOf } from "../codec/automatic/constants.ts";
 import { AutomaticNames, writtenNameOf } from "../codec/automatic/names.ts";
 import type { Name } from "../codec/classes/callable.ts";
 import { nameOf } from "../codec/classes/names.ts";
 import { constructorOf, UnsupportedValue } from "../codec/classes/unsupported-reasons.ts";
 import type { TypeOptions } from "../codec/context.ts";
 import { isReference } from "../codec/graph/walk.ts";
-import { baseTypeOf } from "../codec/registry/by-prototype.ts";
 import { typeOf } from "../codec/registry/select.ts";
-import { FROZEN, integrityLevelOf, withExtras } from "../codec/registry/with-extras.ts";
 import { nullObject } from "../codec/types/collections.ts";
 import { instance } from "../codec/types/instance.ts";
 import * as f from "./format.ts";
 
-/** An object's class, null prototype or frozen state. Plain objects have null instead of a `Kind`. */
+/** An object's class or null prototype. Plain objects have null instead of a `Kind`. */
 export interface Kind {
-  /** A combination of `IS_FROZEN` with at most one of `HAS_NO_PROTOTYPE` and `HAS_CLASS`. */
+  /** `HAS_NO_PROTOTYPE` or `HAS_CLASS`. Stored data may also have `IS_FROZEN`, which has no effect. */
   readonly traits: number;
   readonly className: Name | null;
 }
@@ -26,10 +23,6 @@ export interface Kind {
 export function entryTypeOptions(): TypeOptions {
   const automatic = new AutomaticNames(true).force();
   return { code: false, plainErrors: true, automatic, hintsClasses: true, repairs: null };
-}
-
-export function isFrozen(kind: Kind): boolean {
-  return (kind.traits & f.IS_FROZEN) !== 0;
 }
 
 export function isSameKind(a: Kind | null, b: Kind | null): boolean {
@@ -44,24 +37,11 @@ export function isSameKind(a: Kind | null, b: Kind | null): boolean {
  * properties. Otherwise, the object needs a message, and the result is null.
  */
 export function kindOf(object: object, prototype: object | null, options: TypeOptions): Kind | null {
-  let type = codecTypeOf(object, prototype, options);
-  let traits = 0;
-  if (type === withExtras && constantOf(object) !== undefined) return null;
-  if (type === withExtras && Object.isFrozen(object) && Reflect.ownKeys(object).length === Object.keys(object).length) {
-    type = baseTypeOf(object);
-    traits = f.IS_FROZEN;
-    if (type === null) return { traits, className: null };
-  }
-  if (type === nullObject) return { traits: traits | f.HAS_NO_PROTOTYPE, className: null };
+  const type = codecTypeOf(object, prototype, options);
+  if (type === nullObject) return { traits: f.HAS_NO_PROTOTYPE, className: null };
   if (type !== instance) return null;
   const ctor = constructorOf(object)!;
-  return { traits: traits | f.HAS_CLASS, className: nameOf(ctor) ?? writtenNameOf(ctor)! };
-}
-
-/** Whether an array or Date with this many own keys differs from a plain one only by being frozen. */
-export function isOnlyFrozen(object: object, keys: number, options: TypeOptions): boolean {
-  if (integrityLevelOf(object) !== FROZEN || Reflect.ownKeys(object).length !== keys) return false;
-  return codecTypeOf(object, Object.getPrototypeOf(object), options) === withExtras;
+  return { traits: f.HAS_CLASS, className: nameOf(ctor) ?? writtenNameOf(ctor)! };
 }
 
 /** Returns undefined for a ref, and for an object that the encoder will reject with a full explanation. */

@@ -37,7 +37,7 @@ describe("what travels by its export", () => {
     expect(value.price).toBeInstanceOf(Money);
     expect([value.price.euros, value.price.self === value.price]).toEqual([2.5, true]);
     expect([value.tally instanceof app.Tally, value.tally.get("a")]).toEqual([true, 1]);
-    expect([value.frozen instanceof Money, Object.isFrozen(value.frozen)]).toEqual([true, true]);
+    expect([value.frozen instanceof Money, Object.isFrozen(value.frozen)]).toEqual([true, false]);
     expect(moduleOfMoney().split("?")[0]).toBe(MODULE);
   });
 

@@ -50,13 +50,12 @@ describe("views and their buffers", () => {
     );
   });
 
-  test("a buffer that is frozen, subclassed or has properties round-trips before its views, and is refused after them", () => {
+  test("a buffer that is subclassed or has properties round-trips before its views, and is refused after them", () => {
     class Page extends ArrayBuffer {}
     name("Page", Page);
     const make = [
       () => Object.assign(new ArrayBuffer(1000), { note: 1 }),
-      () => Object.freeze(new ArrayBuffer(1000)),
-      () => Object.freeze(new ArrayBuffer(1000, { maxByteLength: 2000 })),
+      () => Object.assign(new ArrayBuffer(1000, { maxByteLength: 2000 }), { note: 1 }),
       () => new Page(1000),
     ];
     for (const one of make) {

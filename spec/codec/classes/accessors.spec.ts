@@ -59,7 +59,7 @@ for (const [place, through] of Object.entries(PLACES)) {
       ...Object.getOwnPropertyDescriptor(object, "count"),
       get: 0,
     }));
-    expect(received).toEqual(sent);
+    expect(received).toEqual({ ...sent!, configurable: true });
   });
 }
 

@@ -70,7 +70,7 @@ describe.each(["its sender", "another process"])("a class that arrives in %s", p
     expect([1, 2, 3].map(() => new (read())().number)).toEqual([1, 1, 1]);
   });
 
-  test("stays frozen, and accepts the instances of its copies", () => {
+  test("accepts the instances of its copies, also if it was frozen", () => {
     class Color {
       static names = ["red"];
       index = 0;
@@ -79,7 +79,7 @@ describe.each(["its sender", "another process"])("a class that arrives in %s", p
     const read = message(Color);
     travel();
     const [First, Second] = [read(), read()];
-    expect([Object.isFrozen(First), new First() instanceof Second, new Second() instanceof First]).not.toContain(false);
+    expect([new First() instanceof Second, new Second() instanceof First]).toEqual([true, true]);
   });
 
   test("is the same class each time if it holds only code", () => {

@@ -29,7 +29,7 @@ for (const options of [undefined, { code: true }]) {
       const exact = statSync(import.meta.path, { bigint: true });
       void stats.mtime;
       const [one, two] = round([Object.freeze(stats), exact] as const);
-      expect([one instanceof Stats, Object.isFrozen(one), one.isDirectory(), one.isFile()]).toEqual([
+      expect([one instanceof Stats, Object.isExtensible(one), one.isDirectory(), one.isFile()]).toEqual([
         true,
         true,
         true,

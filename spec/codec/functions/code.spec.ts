@@ -296,7 +296,7 @@ describe("functions", () => {
     expect([back.f(), back.f(), back.g(), n]).toEqual([11, 12, 2, 0]);
   });
 
-  test("keep their own properties with all attributes", () => {
+  test("keep their own properties, which can all be modified", () => {
     const mark = Symbol.for("mark");
     const fn = Object.assign(() => 1, { version: [1], self: null as unknown });
     fn.self = fn;
@@ -307,10 +307,14 @@ describe("functions", () => {
     const back = sent(fn);
     expect(back.self).toBe(back);
     expect(back.version).toEqual([1]);
-    expect(Object.getOwnPropertyDescriptor(back, "hidden")).toEqual(Object.getOwnPropertyDescriptor(fn, "hidden"));
+    expect(Object.getOwnPropertyDescriptor(back, "hidden")).toEqual({
+      ...Object.getOwnPropertyDescriptor(fn, "hidden"),
+      writable: true,
+      configurable: true,
+    });
     expect([back.name, back.both]).toEqual(["renamed", 8]);
     expect(Object.getOwnPropertyDescriptor(back, "both")!.set).toBeFunction();
-    expect(Object.isFrozen(sent(Object.freeze(() => 1)))).toBe(true);
+    expect(Object.isFrozen(sent(Object.freeze(() => 1)))).toBe(false);
   });
 
   test("keep their strict or sloppy mode", () => {

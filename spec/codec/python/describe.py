@@ -51,11 +51,10 @@ class Describer:
         told = {"id": self.ids[id(thing)], **self.contents(thing)}
         if thing.cls is not None:
             told["class"] = self.value(thing.cls)
-        if thing.lock:
-            told["lock"] = thing.lock
         if thing.extra:
             told["extra"] = [
-                [self.value(key), flags, self.value(value)] for key, flags, value in thing.extra
+                [self.value(key), 7 if is_enumerable else 5, self.value(value)]
+                for key, is_enumerable, value in thing.extra
             ]
         return told
 
@@ -89,7 +88,7 @@ class Describer:
         return {
             name: self.field(name, value)
             for name, value in vars(thing).items()
-            if name not in ("cls", "lock", "extra")
+            if name not in ("cls", "extra")
         }
 
     def field(self, name, value):

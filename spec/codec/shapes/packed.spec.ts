@@ -103,7 +103,7 @@ describe("arrays of at least 64 elements can be packed, and survive a round trip
       list(MIN, () => list(MIN + 1, i => i * 1000)),
       false,
     );
-    for (const odd of [new Array(2), Object.assign([1], { named: 1 }), Object.freeze([1]), 5, { length: 1 }]) {
+    for (const odd of [new Array(2), Object.assign([1], { named: 1 }), 5, { length: 1 }]) {
       roundTrip(
         list(MIN, i => (i === 9 ? odd : [i])),
         false,

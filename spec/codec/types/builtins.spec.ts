@@ -211,7 +211,7 @@ describe("built-in objects with a changed prototype", () => {
     }
   });
 
-  test("plain objects in an array keep non-enumerable properties, symbol keys and non-extensibility", () => {
+  test("plain objects in an array keep non-enumerable properties and symbol keys, but not their locks", () => {
     const key = Symbol.for("spec.row");
     const changes: readonly ((row: object) => object)[] = [
       row => Object.defineProperty(row, "hidden", { value: 1 }),
@@ -228,7 +228,7 @@ describe("built-in objects with a changed prototype", () => {
           );
           const back = (decode(encode(rows)) as object[])[at]!;
           expect(Reflect.ownKeys(back)).toEqual(Reflect.ownKeys(rows[at]!));
-          expect(Object.isExtensible(back)).toBe(Object.isExtensible(rows[at]));
+          expect(Object.isExtensible(back)).toBe(true);
         }
       }
     }

@@ -170,7 +170,7 @@ describe("hostile bytes", () => {
         } catch {
           continue;
         }
-        expectSame(decode(encode(value)), value, { flags: true });
+        expectSame(decode(encode(value)), value);
       }
     }),
     120_000,

@@ -70,15 +70,12 @@ describe("a short message cannot make the decoder allocate a long array", () => 
     }
   });
 
-  test("arrays keep their length and the flags of their length and elements", () => {
-    const array = Object.defineProperty([1, 2, 3], "length", { writable: false });
-    Object.defineProperty(array, 1, { writable: false });
-    Object.defineProperty(array, "name", { value: "list" });
-    Object.preventExtensions(array);
-    const back = decode(encode(array)) as number[];
-    expect(Object.getOwnPropertyDescriptors(back)).toEqual(Object.getOwnPropertyDescriptors(array));
+  test("arrays keep their length, also if it is read-only", () => {
     const named = Object.defineProperty(Object.assign([1], { note: 2 }), "length", { writable: false });
-    expect(Object.getOwnPropertyDescriptors(decode(encode(named)))).toEqual(Object.getOwnPropertyDescriptors(named));
+    expect(Object.entries(decode(encode(named)) as number[])).toEqual(Object.entries(named));
+    // Release 0.9 wrote such a length as an extra property.
+    const old = decode(Uint8Array.fromHex("c90000000f0b969101c000a130a66c656e67746801")) as number[];
+    expect(old.push(2)).toBe(2);
     for (const length of [0, 1, 99_999, 100_001, 300_000]) {
       const holes: unknown[] = [];
       holes.length = length;

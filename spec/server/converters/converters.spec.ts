@@ -76,7 +76,7 @@ const long = "x".repeat(2 ** 20);
 store.put(SharedList.from([1, long]), { name: "list", pin: true });
 for (const name of ["set-in", "removed-from"])
   store.put(SharedMap.from([1, 2, 3, 4, 5, 6, 7, 8].map(key => [key, long + key])), { name, pin: "name" });
-const rows = Array.from({ length: 30_000 }, (_, id) => [id, { id, tags: Object.freeze([`tag ${id}`]) }] as const);
+const rows = Array.from({ length: 30_000 }, (_, id) => [id, { __proto__: null, id, tags: [`tag ${id}`] }] as const);
 const plainMap = SharedMap.from<number, unknown>(rows);
 store.put(plainMap, { name: "plain", pin: true });
 store.put(plainMap.with([[1, "changed"]]), { name: "layered", pin: true });

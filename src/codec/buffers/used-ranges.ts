@@ -114,7 +114,7 @@ export class UsedRanges {
   unsettled = false;
   /** Whether the message contains any buffer so far. */
   any = false;
-  /** Buffers that were written together with their subclass, own properties or frozen or sealed state. */
+  /** Buffers that were written together with their subclass or own properties. */
   readonly withExtras = new Set<ArrayBuffer>();
   private extents: Map<ArrayBuffer, Extent> | null = null;
 

@@ -28,7 +28,7 @@ export class OpaqueValue {
   readonly type: number;
   /** The extension's parts, including the class. For an instance: null, the class, then keys and values. */
   readonly parts: readonly unknown[];
-  /** Its subclass, frozen or sealed state and extra properties (extension type 11), or null. */
+  /** Its subclass and extra properties (extension type 11), or null. */
   around: readonly unknown[] | null = null;
 
   constructor(type: number, name: Name, parts: readonly unknown[]) {

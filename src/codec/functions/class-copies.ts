@@ -50,15 +50,12 @@ export function rememberClass(id: string, type: Function, isOwn = true): Family 
   return family;
 }
 
-/**
- * Records a decoded class, which is a copy of the class `own` if this process has loaded its module. One that is about to
- * be `closed` could not get `hasInstance` when a second copy arrives.
- */
-export function addCopy(id: string, copy: Function, closed: boolean, own: Function | undefined): void {
+/** Records a decoded class, which is a copy of the class `own` if this process has loaded its module. */
+export function addCopy(id: string, copy: Function, own: Function | undefined): void {
   const family = familyOf(own === undefined ? id : classId(own)) ?? rememberClass(id, copy, false);
   const known = family.known.deref();
   byPrototype.set(copy.prototype, family);
-  if (known === copy && !closed) return;
+  if (known === copy) return;
   for (const type of [known, copy])
     if (type?.[Symbol.hasInstance] === inherits)
       Reflect.defineProperty(type, Symbol.hasInstance, { value: hasInstance });

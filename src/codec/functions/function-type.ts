@@ -20,8 +20,8 @@ import { StateComparison } from "./same-state.ts";
 import { KIND, preparedText, sourceOf } from "./source.ts";
 import { isEncodedByName, refuseCode, unsupportedCode } from "./unsupported-code.ts";
 
-/** Bit flags of an encoded function; bits 0 and 1 hold its `KIND`. The values are part of the wire format. */
-const TRAIT = { strict: 4, closed: 8, closedPrototype: 16, noConstructor: 32, isClass: 64 } as const;
+/** Bit flags of an encoded function; bits 0 and 1 hold its `KIND`. The values are part of the wire format, in which 8 and 16 are ignored. */
+const TRAIT = { strict: 4, noConstructor: 32, isClass: 64 } as const;
 /** Above the flags, a class has its `stateOf`. */
 const STATE_UNIT = 128;
 
@@ -91,10 +91,7 @@ export const functionType: Composite<Function> = {
       if (key !== null && typeof key !== "string" && typeof key !== "symbol") return false;
       if (!setMember(fn, fields[i] as number, key as string, fields[i + 2])) return false;
     }
-    if (typeof id === "string") addCopy(id, fn, (traits & TRAIT.closed) !== 0, own);
-    // `preventExtensions` also restores sealed and frozen objects, because each member already has its own flags.
-    if (traits & TRAIT.closed) Object.preventExtensions(fn);
-    if (traits & TRAIT.closedPrototype) Object.preventExtensions(fn.prototype);
+    if (typeof id === "string") addCopy(id, fn, own);
     return true;
   },
 };
@@ -125,9 +122,7 @@ export function traitsOf(fn: Function): number {
   const prototype: unknown = fn.prototype;
   if (source.strict) traits |= TRAIT.strict;
   if (source.isClass) traits |= TRAIT.isClass;
-  if (!Object.isExtensible(fn)) traits |= TRAIT.closed;
   if (typeof prototype !== "object" || prototype === null) return traits;
-  if (!Object.isExtensible(prototype)) traits |= TRAIT.closedPrototype;
   if (!Object.hasOwn(prototype, "constructor")) traits |= TRAIT.noConstructor;
   // What `stateOf` cannot read is refused when the encoder reaches it, with its path.
   return source.isClass ? traits + (attempt(() => stateOf(fn)) ?? UNIQUE) * STATE_UNIT : traits;

@@ -87,16 +87,18 @@ function defaultPrototypeParent(fn: Function, source: Source): unknown {
 }
 
 function pushMember(members: unknown[], holder: object, key: PropertyKey, source: Source, baseFlags: number): void {
-  const { value, get, set, writable, enumerable, configurable } = Object.getOwnPropertyDescriptor(holder, key)!;
+  const { value, get, set, writable, enumerable } = Object.getOwnPropertyDescriptor(holder, key)!;
   if (value === hasInstance) return;
   if ([value, get, set].every(fn => fn === undefined || isInSource(fn, source)) && (get ?? set ?? value)) return;
-  const flags = baseFlags + (enumerable ? MEMBER.enumerable : 0) + (configurable ? MEMBER.configurable : 0);
-  // The decoder defines the setter first. It must leave the property configurable so that it can add the getter.
-  const first = get === undefined ? flags : flags | MEMBER.configurable;
-  if (set !== undefined) members.push(first + MEMBER.setter, key, set);
+  const flags = baseFlags + (enumerable ? MEMBER.enumerable : 0) + MEMBER.configurable;
+  if (set !== undefined) members.push(flags + MEMBER.setter, key, set);
   if (get !== undefined) members.push(flags + MEMBER.getter, key, get);
-  if (get === undefined && set === undefined) members.push(flags + (writable ? MEMBER.writable : 0), key, value);
+  if (get === undefined && set === undefined)
+    members.push(flags + (isWritable(key, writable) ? MEMBER.writable : 0), key, value);
 }
+
+/** A copy can be modified, but every function's `name` and `length` start as read-only. */
+const isWritable = (key: PropertyKey, was?: boolean): boolean => was === true || (key !== "name" && key !== "length");
 
 /** Whether a method or accessor is defined in the class's own source, and so needs no separate encoding. */
 function isInSource(value: unknown, source: Source): boolean {
@@ -108,9 +110,8 @@ function isInSource(value: unknown, source: Source): boolean {
 /** Whether `name` or `length` is unchanged from what evaluating the source produces. */
 function isDefault(fn: Function, key: string, source: Source): boolean {
   if (key !== "name" && key !== "length") return false;
-  const { value, writable, enumerable, configurable } = Object.getOwnPropertyDescriptor(fn, key)!;
-  if (value !== source[key]) return false;
-  return writable === false && !enumerable && configurable === true;
+  const { value, writable, enumerable } = Object.getOwnPropertyDescriptor(fn, key)!;
+  return value === source[key] && writable === false && !enumerable;
 }
 
 /** Defines a member on a decoded function. Returns false if the member is invalid. */
@@ -122,12 +123,11 @@ export function setMember(fn: Function, flags: number, key: PropertyKey, value: 
     return parent !== undefined && Reflect.setPrototypeOf(holder as object, parent);
   }
   const enumerable = (flags & MEMBER.enumerable) !== 0;
-  const configurable = (flags & MEMBER.configurable) !== 0;
   const accessor = flags & (MEMBER.getter | MEMBER.setter);
   if (accessor !== 0 && typeof value !== "function") return false;
-  const descriptor: PropertyDescriptor = { enumerable, configurable };
+  const descriptor: PropertyDescriptor = { enumerable, configurable: true };
   if (flags & MEMBER.getter) descriptor.get = value as () => unknown;
   else if (flags & MEMBER.setter) descriptor.set = value as (value: unknown) => void;
-  else Object.assign(descriptor, { value, writable: (flags & MEMBER.writable) !== 0 });
+  else Object.assign(descriptor, { value, writable: isWritable(key, (flags & MEMBER.writable) !== 0) });
   return Reflect.defineProperty(holder as object, key, descriptor);
 }

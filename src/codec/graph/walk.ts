@@ -75,7 +75,7 @@ export interface Contents {
 }
 
 /**
- * Returns a value's children. A value with extras (a subclass, an integrity level or added properties) has several
+ * Returns a value's children. A value with extras (a subclass or added properties) has several
  * entries, innermost first.
  */
 export function contentsOf(value: unknown, encoder: EncodeContext): Contents[] {

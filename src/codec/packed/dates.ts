@@ -1,7 +1,6 @@
 import { KIND_FLOAT64, KIND_UINT32 } from "../buffers/typed-array.ts";
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
-import { EngineDate, getTime, MAX_DATE_MS, TWO_32 } from "../types/date.ts";
-import { isEmptyAndExtensible } from "../types/property.ts";
+import { date, EngineDate, getTime, MAX_DATE_MS, TWO_32 } from "../types/date.ts";
 import * as c from "../wire/constants.ts";
 import { addObjects } from "./distinct.ts";
 import { type List, type Packer, selectWhere } from "./packer.ts";
@@ -16,7 +15,7 @@ export const datePacker: Packer = {
 function isBareDate(value: unknown): boolean {
   if (typeof value !== "object" || value === null || Object.getPrototypeOf(value) !== EngineDate.prototype)
     return false;
-  return isEmptyAndExtensible(value) && timeOf(value as Date) !== undefined;
+  return date.isBare!(value) && timeOf(value as Date) !== undefined;
 }
 
 function writeDates(encoder: ValueEncoder, values: List, count: number, p: number): number {

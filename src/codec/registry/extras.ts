@@ -15,7 +15,7 @@ import type { TypeOptions } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
 import { inheritedKeys, isPlainError } from "../types/error.ts";
 import { instance } from "../types/instance.ts";
-import { hasAccessors, indexCount } from "../types/property.ts";
+import { hasAccessors, indexCount, isGuard } from "../types/property.ts";
 import { symbolReason } from "../types/scalars.ts";
 import * as c from "../wire/constants.ts";
 import { baseTypeOf, isPrototypeOfType } from "./by-prototype.ts";
@@ -29,10 +29,9 @@ export function isOpaqueClass(type: unknown): boolean {
   return type instanceof OpaqueName || (type instanceof OpaqueValue && type.type >= c.EXT_FUNCTION);
 }
 
-/** Whether an object has "extras": a subclass, added properties, or a frozen, sealed or non-extensible state. */
+/** Whether an object has "extras": a subclass or added properties. */
 export function hasExtras(value: object, base: Leaf | Composite | null, allowed: TypeOptions): boolean {
   if (value instanceof OpaqueValue) return value.around !== null;
-  if (!Object.isExtensible(value)) return true;
   const { sent, stale } = accessorsOf(value, base, allowed);
   if (sent.length + stale.length > 0) return true;
   // A type with no `prototypes`, such as a class instance, writes the class itself, so the class is not an extra.
@@ -130,7 +129,7 @@ export function isRequired(value: object, key: string | symbol, allowed: TypeOpt
   if (value instanceof Error) return key === "toJSON";
   const inherited: unknown = attempt(() => Object.getPrototypeOf(value)[key]);
   if (typeof inherited === "function") {
-    // A bound copy of a method, or a guard with which a cache shadows a mutating method of a Map or Date.
+    // A bound copy of a method.
     if (!CONVERSIONS.has(key) || (isNative(member as Callable) && !isNative(inherited as Callable))) return false;
     // A format for an array's elements, as in the subnets of ipaddr.js.
     if (key === "toString" && Array.isArray(value)) return false;
@@ -167,9 +166,10 @@ function isOmitted(value: object, key: string | symbol, allowed: TypeOptions): b
 }
 
 function allExtraKeys(value: object, base: Leaf | Composite | null): (string | symbol)[] {
-  const keys = Reflect.ownKeys(value);
+  let keys = Reflect.ownKeys(value);
   if (Array.isArray(value)) return keys.slice(indexCount(keys)).filter(key => key !== "length");
   if (types.isTypedArray(value)) return keys.slice(indexCount(keys));
+  if (base?.mutators !== undefined) keys = keys.filter(key => !isGuard(value, key, base.mutators!));
   if (base?.owns !== undefined) return keys.filter(key => base.owns?.(value, key) !== true);
   if (base !== null && base.prototypes.length > 0) return keys;
   // An `arguments` object is written as a plain object with index keys, without its non-enumerable properties.

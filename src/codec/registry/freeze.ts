@@ -6,7 +6,7 @@ import { isNative } from "../../runtime/values/is-native.ts";
 import { isOrdinaryArray } from "../../runtime/values/object-size.ts";
 import { customOf } from "../classes/serializers.ts";
 import { nativeAncestor, ownConstructor } from "../classes/unsupported-reasons.ts";
-import { isForeign, isOwnBuilder } from "../types/custom.ts";
+import { formData, isForeign, isOwnBuilder } from "../types/custom.ts";
 import { instance } from "../types/instance.ts";
 import { REFERENCE_MARK } from "../wire/constants.ts";
 import { baseTypeOf, typeByPrototype } from "./by-prototype.ts";
@@ -17,24 +17,15 @@ export function throwReadOnly(): never {
   throw asInvalid(new TypeError(`this object cannot be modified, because it is part of ${shared}: make a copy`));
 }
 
-const MAP_MUTATORS = ["set", "delete", "clear", "getOrInsert", "getOrInsertComputed"];
-const DATE_MUTATORS = Object.getOwnPropertyNames(Date.prototype).filter(name => name.startsWith("set"));
-const URL_SETTERS = "href protocol username password host hostname port pathname search hash".split(" ");
-
 function mutatorsOf(object: object): readonly string[] {
   if (Array.isArray(object) || Object.getPrototypeOf(object) === Object.prototype) return [];
-  if (object instanceof Map) return MAP_MUTATORS;
-  if (object instanceof Set) return ["add", "delete", "clear"];
-  if (object instanceof Date) return DATE_MUTATORS;
-  if (object instanceof URL) return URL_SETTERS;
-  if (object instanceof URLSearchParams) return ["append", "delete", "set", "sort"];
-  // The first use of `Headers` makes Node.js load its HTTP client.
-  const isForm = "append" in object && (object instanceof Headers || object instanceof FormData);
-  return isForm ? ["append", "delete", "set"] : [];
+  // The first use of `FormData` makes Node.js load its HTTP client.
+  if ("append" in object && object instanceof FormData) return formData.mutators!;
+  return baseTypeOf(object)?.mutators ?? [];
 }
 
 /** Shadows the mutating methods and setters of an extensible object with ones that throw. */
-export function forbidChanges(object: object): void {
+function forbidChanges(object: object): void {
   // In V8, `stack` is an accessor, whose setter still works on a frozen error.
   if (object instanceof Error && Object.getOwnPropertyDescriptor(object, "stack")?.set)
     Reflect.defineProperty(object, "stack", { value: object.stack, writable: false });
@@ -61,7 +52,7 @@ function walk(root: unknown, enter: (object: object) => boolean): void {
   };
   add(root);
   for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
-    // Listing the keys of a long array is slow, and this test fails once it is frozen.
+    // Listing the keys of a long array is slow.
     const hasOnlyElements = Array.isArray(next) && isOrdinaryArray(next);
     if (!enter(next)) continue;
     if (next instanceof Map) for (const key of next.keys()) add(key);

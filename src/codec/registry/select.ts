@@ -32,7 +32,7 @@ import { ownDisposalReason } from "./outside-state.ts";
 import { hasPrivateState, privateStateReason, unregistrableReason } from "./private-state.ts";
 import { withExtras } from "./with-extras.ts";
 
-/** Whether an array has no subclass and no named properties, and is extensible. */
+/** Whether an array has no subclass and no named properties. */
 export function isPlainArray(array: readonly unknown[], summary?: number): boolean {
   return isArrayPrototype(Object.getPrototypeOf(array)) && isOrdinaryArray(array, summary);
 }
@@ -77,10 +77,8 @@ export function typeOf(value: object, prototype: object | null, allowed: TypeOpt
     return isNamedConstant(value, allowed) ? (named as unknown as Leaf) : withExtras;
   if (!hasExtras(value, base, allowed)) return base;
   checkMethods(value, base, allowed);
-  if (base !== (sharedBuffer as unknown)) return withExtras;
-  // Accept a SharedArrayBuffer that is merely frozen or sealed, although the message can't record that.
-  if (Reflect.ownKeys(value).length === 0 && isOwnPrototype(value, prototype as object, base)) return base;
-  throw new UnsupportedValue(SHARED);
+  if (base === (sharedBuffer as unknown)) throw new UnsupportedValue(SHARED);
+  return withExtras;
 }
 
 /** Selects a function's extension type: by name if it can be, otherwise as source text if `code` is set. */

@@ -2,8 +2,8 @@ import { CAPTURE_REJECTIONS, portableKey, restoreEmitter } from "../../runtime/v
 import { AUTOMATIC_PREFIX } from "../automatic/name.ts";
 import { OpaqueValue } from "../classes/opaque.ts";
 import type { DecodeContext } from "../context.ts";
-import type { Composite, Leaf } from "../extension.ts";
-import { isFarIndex, setProperty } from "../types/property.ts";
+import type { Composite } from "../extension.ts";
+import { isFarIndex, isGuardKey, isIndex, setProperty } from "../types/property.ts";
 import * as c from "../wire/constants.ts";
 import { memberStep, type Step } from "../wire/path.ts";
 import { basePrototypeOf, baseTypeOf } from "./by-prototype.ts";
@@ -16,15 +16,10 @@ import {
   isOpaqueClass,
   OPAQUE_CLASS,
 } from "./extras.ts";
-import { forbidChanges } from "./freeze.ts";
 import { applyClassHint, applyConcealedHint, CLASS_HINT, CONSTANT_HINT, hintsOf, isHintKey } from "./hints.ts";
 import { applyConstantHint } from "./own-constants.ts";
 
-const EXTENSIBLE = 0;
-const NON_EXTENSIBLE = 1;
-const SEALED = 2;
-export const FROZEN = 3;
-
+// The digits of `flags`. Readers use only `ENUMERABLE`, because a copy can always be modified.
 const WRITABLE = 1;
 const ENUMERABLE = 2;
 const CONFIGURABLE = 4;
@@ -43,7 +38,7 @@ const step: Step = (index, key) => {
  * Wraps an object with extras that its base type does not write: `[object, class, level, flags, key, value, …]`.
  *
  * `object` is the bare value. It comes first and carries the back-reference number, so that cycles work. `class` is
- * null unless it is a subclass. `level` is the integrity level: non-extensible, sealed or frozen. The properties are an
+ * null unless it is a subclass. `level` is 0, unless a release before 0.10 wrote a frozen or sealed object. The properties are an
  * array's named ones, symbol keys and non-enumerable ones; `flags` has one attribute digit for each.
  */
 export const withExtras: Composite = {
@@ -60,10 +55,9 @@ export const withExtras: Composite = {
     if (value instanceof OpaqueValue) return [value, ...(value.around ?? [])];
     const base = baseTypeOf(value);
     const type = extraClass(value, base, encoder);
-    const level = integrityLevelOf(value);
     const extra = extraKeys(value, base, encoder).filter(key => key !== OPAQUE_CLASS || !isOpaqueClass(type));
     const inherited = inheritedKeysOf(value, base, encoder);
-    const keys = new Set([...extra, ...fixedKeys(value, base, level), ...inherited]);
+    const keys = new Set([...extra, ...inherited]);
     const hints = base === null ? [] : hintsOf(value, encoder);
     // A hint that was passed on is outdated if the program has since given the object a class.
     for (const [key] of hints) keys.delete(key);
@@ -72,19 +66,19 @@ export const withExtras: Composite = {
     const members: unknown[] = sent.length === 0 ? [] : [ACCESSORS, sent];
     for (const key of keys) {
       const descriptor = inherited.includes(key)
-        ? { get: () => Reflect.get(value, key), configurable: true }
+        ? { get: () => Reflect.get(value, key) }
         : Object.getOwnPropertyDescriptor(value, key);
       if (descriptor === undefined) continue;
       const member = memberOf(value, key, descriptor);
       if (member === NONE) continue;
-      flags += flagsOf(descriptor);
+      flags += (isHintKey(key) ? 0 : WRITABLE) + (descriptor.enumerable === true ? ENUMERABLE : 0) + CONFIGURABLE;
       members.push(portableKey(value, key) ?? key, member);
     }
     for (const [key, text] of hints) {
       flags += CONFIGURABLE;
       members.push(key, text);
     }
-    return [value, type, level, flags, ...members];
+    return [value, type, 0, flags, ...members];
   },
 
   guard(decoder: DecodeContext) {
@@ -100,6 +94,7 @@ export const withExtras: Composite = {
   fill(object, fields, decoder) {
     const [, type, level, flags] = fields;
     if (typeof flags !== "string" || fields.length !== FIRST_KEY + flags.length * 2) return false;
+    if (level !== 0 && level !== 1 && level !== 2 && level !== 3) return false;
     if (object instanceof OpaqueValue) {
       object.around = fields.slice(1).map((field, i) => (isRefusedHint(fields, i + 1, decoder) ? "" : field));
       return true;
@@ -129,6 +124,13 @@ export const withExtras: Composite = {
         const isKept = lacksClass && (decoder.options?.automaticNames === true || decoder.options?.unknown === "keep");
         if (!isKept || isRefusedHint(fields, FIRST_KEY + 1 + i * 2, decoder)) continue;
       }
+      // Releases before 0.10 wrote some guards of a frozen object as properties.
+      if (
+        level !== 0 &&
+        isGuardKey(key, baseTypeOf(object)?.mutators ?? []) &&
+        (typeof value === "function" || object instanceof URL)
+      )
+        continue;
       if (key === ACCESSORS) {
         if (decoder.code) accessors = accessorSupport().defineAccessors(object, value as never, decoder);
         // A decoder that only converts the message defines none, and passes the list on.
@@ -137,9 +139,6 @@ export const withExtras: Composite = {
       if (key === CAPTURE_REJECTIONS) restoreEmitter(object, value === true);
       else if (!define(object, key, accessors?.includes(key) ? NONE : value, bits)) return false;
     }
-    // It will be too late for this when the shared value is frozen.
-    if (level !== EXTENSIBLE && decoder.views?.isShared) forbidChanges(object);
-    if (!setIntegrityLevel(object, level)) return false;
     return constant === undefined || applyConstantHint(object, constant, decoder);
   },
 };
@@ -173,67 +172,18 @@ export function hiddenAt(fields: readonly unknown[], index: number): unknown {
   return (flags & ENUMERABLE) === 0 ? fields[index - 1] : undefined;
 }
 
-/**
- * Returns the read-only or non-configurable keys that the base type writes. They are written again as extras to
- * preserve their flags. Checking every descriptor is slow, so this runs only for objects that have other extras.
- */
-function fixedKeys(value: object, base: Leaf | Composite | null, level: number): string[] {
-  const holdsMembers = base === null || base.prototypes.length === 0;
-  if (!holdsMembers || level === FROZEN) return [];
-  if (Array.isArray(value) && level === EXTENSIBLE) return hasFixedLength(value) ? ["length"] : [];
-  return Object.getOwnPropertyNames(value).filter(key => {
-    const { writable, enumerable, configurable } = Object.getOwnPropertyDescriptor(value, key)!;
-    if (Array.isArray(value) && key === "length") return hasFixedLength(value);
-    return enumerable === true && (writable === false || (configurable === false && level !== SEALED));
-  });
-}
-
-function hasFixedLength(array: readonly unknown[]): boolean {
-  return Object.getOwnPropertyDescriptor(array, "length")!.writable === false;
-}
-
-function flagsOf({ writable, get, enumerable, configurable }: PropertyDescriptor): number {
-  // An accessor is encoded as a writable data property.
-  const isWritable = writable === true || get !== undefined;
-  return (
-    (isWritable ? WRITABLE : 0) + (enumerable === true ? ENUMERABLE : 0) + (configurable === true ? CONFIGURABLE : 0)
-  );
-}
-
 /** Defines a property. With the value `NONE`, only sets the flags of an accessor. */
 function define(object: object, key: unknown, value: unknown, flags: number): boolean {
   if ((typeof key !== "string" && typeof key !== "symbol") || !(flags >= 0 && flags < 8)) return false;
   // Don't let extras add array elements or change the length: a tiny message could allocate a huge array.
-  if (Array.isArray(object) && typeof key === "string" && !mayDefine(object, key, value)) return false;
+  if (Array.isArray(object) && key === "length") return value === object.length;
+  if (Array.isArray(object) && isIndex(key) && !Object.hasOwn(object, key)) return false;
   if (typeof key === "string" && isFarIndex(key) && !Object.hasOwn(object, key)) {
     setProperty(object as Record<string, unknown>, key, value);
   }
-  const writable = (flags & WRITABLE) !== 0;
   const enumerable = (flags & ENUMERABLE) !== 0;
-  const configurable = (flags & CONFIGURABLE) !== 0;
-  if (value === NONE) return Reflect.defineProperty(object, key, { enumerable, configurable });
-  return Reflect.defineProperty(object, key, { value, writable, enumerable, configurable });
-}
-
-/** Whether defining `key` leaves an array's length and set of indexes unchanged. */
-function mayDefine(array: readonly unknown[], key: string, value: unknown): boolean {
-  if (key === "length") return value === array.length;
-  return String(Number(key) >>> 0) !== key || key === "4294967295" || Object.hasOwn(array, key);
-}
-
-export function integrityLevelOf(value: object): number {
-  if (Object.isExtensible(value)) return EXTENSIBLE;
-  // V8 overlooks the writable length of an empty array.
-  if (Object.isFrozen(value) && (!Array.isArray(value) || hasFixedLength(value))) return FROZEN;
-  return Object.isSealed(value) ? SEALED : NON_EXTENSIBLE;
-}
-
-function setIntegrityLevel(object: object, level: unknown): boolean {
-  if (level === FROZEN) Object.freeze(object);
-  else if (level === SEALED) Object.seal(object);
-  else if (level === NON_EXTENSIBLE) return Reflect.preventExtensions(object);
-  else return level === EXTENSIBLE;
-  return true;
+  if (value === NONE) return Reflect.defineProperty(object, key, { enumerable });
+  return Reflect.defineProperty(object, key, { value, writable: true, enumerable, configurable: true });
 }
 
 /** Peeks at the next item. Returns its extension code, -1 for a plain array, map, shaped object or bin, and NaN otherwise. */

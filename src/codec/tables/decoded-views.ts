@@ -9,9 +9,6 @@ export class DecodedViews {
   /** Whether a builder or deserializer of the application has run. It may have done anything with the arrays. */
   ranUserCode = false;
 
-  /** @param isShared Whether the value will be frozen, for several callers. */
-  constructor(readonly isShared = false) {}
-
   /** Returns the arrays that the application can reach. */
   visible(): (ArrayBufferView | ArrayBuffer)[] {
     if (this.fields.length === 0) return this.arrays;

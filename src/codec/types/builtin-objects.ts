@@ -61,7 +61,7 @@ function candidateOf(name: BuiltinName): Candidate {
   return { type, is: name === "ZonedDateTime" ? isZonedDateTime : type.isInstance! };
 }
 
-/** Whether an object has no own keys besides `keys`, is extensible, and is not a built-in. */
+/** Whether an object has no own keys besides `keys` and is not a built-in. */
 export function isOrdinaryObject(object: object, keys: readonly string[]): boolean {
   if (!hasNoExtraKeys(object, keys.length)) return false;
   if (keys.length === 0) return isEmptyObject(object);
@@ -81,7 +81,7 @@ export function isOrdinaryMember(object: object, keys: readonly string[], bytes 
  */
 export function ordinaryEntries(object: object, bytes: number): { keys: string[]; values: unknown[] } | null {
   // A Proxy may list its keys in another order for the values.
-  if (types.isProxy(object) || !Object.isExtensible(object)) return null;
+  if (types.isProxy(object)) return null;
   const keys = Reflect.ownKeys(object) as string[];
   if (typeof keys.at(-1) !== "string" || !isOrdinaryWide(object, keys, bytes)) return null;
   const values = Object.values(object);

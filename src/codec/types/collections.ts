@@ -4,7 +4,7 @@ import { engineClass, getterOf } from "../classes/intrinsics.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { entryStep, memberStep, valueStep } from "../wire/path.ts";
-import { isEmptyAndExtensible, setProperty } from "./property.ts";
+import { hasNoProperties, setProperty } from "./property.ts";
 
 const mapPrototype = engineClass<MapConstructor>("Map").prototype;
 const setPrototype = engineClass<SetConstructor>("Set").prototype;
@@ -14,6 +14,9 @@ const forEachEntry = mapPrototype.forEach;
 const forEachMember = setPrototype.forEach;
 const mapSize = getterOf<ReadonlyMap<unknown, unknown>, number>(mapPrototype, "size");
 const setSize = getterOf<ReadonlySet<unknown>, number>(setPrototype, "size");
+
+const MAP_MUTATORS = ["set", "delete", "clear", "getOrInsert", "getOrInsertComputed"];
+const SET_MUTATORS = ["add", "delete", "clear"];
 
 /** Returns a Map's size, or 0 for an object that only inherits from Map. */
 export function sizeOfMap(value: object): number {
@@ -25,7 +28,8 @@ export const map: Composite<Map<unknown, unknown>> = {
   code: c.EXT_MAP,
   prototypes: [mapPrototype],
   isInstance: types.isMap,
-  isBare: isEmptyAndExtensible,
+  mutators: MAP_MUTATORS,
+  isBare: value => hasNoProperties(value, MAP_MUTATORS),
   pairs: true,
   step: entryStep,
   repeatsStrings: true,
@@ -56,7 +60,8 @@ export const set: Composite<Set<unknown>> = {
   code: c.EXT_SET,
   prototypes: [setPrototype],
   isInstance: types.isSet,
-  isBare: isEmptyAndExtensible,
+  mutators: SET_MUTATORS,
+  isBare: value => hasNoProperties(value, SET_MUTATORS),
   pairs: false,
   step: valueStep,
   repeatsStrings: true,

@@ -229,7 +229,11 @@ function isConstructor(callable: Callable): boolean {
   }
 }
 
-export const formData: Composite = { ...reduced, fields: value => [formDataOf, [[...(value as Iterable<unknown>)]]] };
+export const formData: Composite = {
+  ...reduced,
+  mutators: ["append", "delete", "set"],
+  fields: value => [formDataOf, [[...(value as Iterable<unknown>)]]],
+};
 
 /** File type tests, in the order of the constants `UV_DIRENT_FILE` (1) to `UV_DIRENT_BLOCK`. */
 const DIRENT_KINDS = [
@@ -251,8 +255,6 @@ export const dirent: Composite = {
 
   fields(value) {
     const entry = value as DirentLike;
-    if (!Object.isExtensible(entry))
-      throw new UnsupportedValue("its frozen state can't be preserved; encode a copy: { ...value }");
     const build = entry.constructor as unknown as DirentClass;
     const args = [entry.name, DIRENT_KINDS.findIndex(is => entry[is]()) + 1, entry.parentPath] as const;
     const plain = new build(...args);

@@ -6,7 +6,7 @@ import type { DecodeContext, EncodeContext } from "../context.ts";
 import type { Leaf } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import type { Output } from "../wire/output.ts";
-import { isEmptyAndExtensible } from "./property.ts";
+import { hasNoProperties } from "./property.ts";
 
 // The built-in Date class, even if fake timers have replaced the global with a subclass.
 export const EngineDate = engineClass<DateConstructor>("Date");
@@ -16,12 +16,15 @@ export const MAX_DATE_MS = 8.64e15;
 export const TWO_32 = 0x100000000;
 const TWO_34 = 0x400000000;
 
+const MUTATORS = Object.getOwnPropertyNames(EngineDate.prototype).filter(name => name.startsWith("set"));
+
 /** A valid Date is a MessagePack timestamp; an invalid one has its own extension code. */
 export const date: Leaf<Date> = {
   kind: "leaf",
   prototypes: [EngineDate.prototype],
   isInstance: types.isDate,
-  isBare: isEmptyAndExtensible,
+  mutators: MUTATORS,
+  isBare: value => hasNoProperties(value, MUTATORS),
   owns: (value, key) => key === "constructor" && isDateClass((value as { constructor?: unknown }).constructor),
   readers: new Map([
     [c.EXT_TIMESTAMP, readTimestamp],

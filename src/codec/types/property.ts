@@ -105,7 +105,23 @@ export function hasAccessors(object: object): boolean {
   return false;
 }
 
-/** Whether an object has no own properties and is extensible. */
-export function isEmptyAndExtensible(object: object): boolean {
-  return ownKeyCount(object) === 0 && Object.isExtensible(object);
+/** Whether an object has no own properties, except for guards of its type's `mutators`. */
+export function hasNoProperties(object: object, mutators?: readonly string[]): boolean {
+  if (ownKeyCount(object) === 0) return true;
+  return mutators !== undefined && Reflect.ownKeys(object).every(key => isGuard(object, key, mutators));
+}
+
+/**
+ * Whether an own property shadows a mutating method or setter of a frozen object, which `Object.freeze` does not stop.
+ * Libraries such as immer add these guards, as `deepFreeze` does. They are not part of the value.
+ */
+export function isGuard(object: object, key: string | symbol, mutators: readonly string[]): boolean {
+  if (!isGuardKey(key, mutators) || Object.isExtensible(object)) return false;
+  const { value, set } = Object.getOwnPropertyDescriptor(object, key)!;
+  return typeof (set ?? value) === "function";
+}
+
+/** Libraries give a Map and a Set the same guards, so both get `set` and `add`. */
+export function isGuardKey(key: unknown, mutators: readonly string[]): boolean {
+  return mutators.includes(key as string) || ((key === "set" || key === "add") && mutators.includes("clear"));
 }

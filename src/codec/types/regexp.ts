@@ -44,7 +44,7 @@ export const regexp: Composite<RegExp> = {
   code: c.EXT_REGEXP,
   prototypes: [prototype],
   isInstance: types.isRegExp,
-  isBare: value => Reflect.ownKeys(value).length === 1 && Object.isExtensible(value),
+  isBare: value => Reflect.ownKeys(value).length === 1,
   pairs: false,
   step: index => (index === 2 ? ".lastIndex" : ""),
   fieldsToCreate: 2,

@@ -22,7 +22,7 @@ import type { Leaf, PayloadReader } from "../extension.ts";
 import { BufferSlice } from "../tables/back-reference-reader.ts";
 import * as c from "../wire/constants.ts";
 import { Gathered } from "../wire/parts.ts";
-import { isEmptyAndExtensible } from "./property.ts";
+import { hasNoProperties } from "./property.ts";
 import {
   closeShortView,
   writeBuffer,
@@ -39,7 +39,7 @@ export const arrayBuffer: Leaf<ArrayBuffer> = {
   kind: "leaf",
   prototypes: [engineClass<ArrayBufferConstructor>("ArrayBuffer").prototype],
   isInstance: types.isArrayBuffer,
-  isBare: isEmptyAndExtensible,
+  isBare: hasNoProperties,
   readers: new Map<number, PayloadReader>([
     [c.EXT_BUFFER, (decoder, size) => decoder.noteArray(readBuffer(decoder, size))],
     [c.EXT_OUT_OF_BAND, readOutOfBand],
@@ -175,9 +175,9 @@ export function wholeViewMessage(encoder: EncodeContext, kind: number, length: n
   return encoder.bytes.subarray(0, closeShortView(encoder, 0, encoder.writeIndexExt(c.EXT_OUT_OF_BAND, 0, q)));
 }
 
-/** Whether a view is extensible and has no named properties. */
+/** Whether a view has no named properties. */
 function isBareView(value: object): boolean {
-  if (types.isDataView(value)) return isEmptyAndExtensible(value);
+  if (types.isDataView(value)) return hasNoProperties(value);
   try {
     return ArrayBuffer.isView(value) && isOrdinaryTypedArray(value);
   } catch {
@@ -194,11 +194,11 @@ export function isPlainBytes(value: ArrayBufferView): value is Uint8Array {
   return value.length > 0 && isArrayBuffer(buffer) && !isResizable(buffer);
 }
 
-/** Whether an ArrayBuffer has no subclass and no properties, and is extensible. */
+/** Whether an ArrayBuffer has no subclass and no properties. */
 export function isBareBuffer(value: ArrayBuffer): boolean {
   const prototype = Object.getPrototypeOf(value) as object | null;
   const isOwn = prototype === ArrayBuffer.prototype;
-  return (isOwn || isEngineClass(prototype?.constructor, "ArrayBuffer")) && isEmptyAndExtensible(value);
+  return (isOwn || isEngineClass(prototype?.constructor, "ArrayBuffer")) && hasNoProperties(value);
 }
 
 const SHARED_MEMORY =

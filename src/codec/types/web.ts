@@ -6,7 +6,7 @@ import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { entryStep } from "../wire/path.ts";
 import { reduced } from "./custom.ts";
-import { isEmptyAndExtensible } from "./property.ts";
+import { hasNoProperties } from "./property.ts";
 
 // Preloads such as happy-dom replace these classes with polyfills that lack the internal slots. Their instances are
 // read through their methods, and the decoder constructs whichever class is the current global.
@@ -39,7 +39,8 @@ export const url: Composite<URL> = {
   code: c.EXT_URL,
   prototypes: [EngineURL.prototype],
   isInstance: value => !isNotURL(value) && accepts(hrefOf, value),
-  isBare: isEmptyAndExtensible,
+  mutators: "href protocol username password host hostname port pathname search hash".split(" "),
+  isBare: hasNoProperties,
   pairs: false,
   step: () => ".href",
   fieldsToCreate: 1,
@@ -118,7 +119,8 @@ function pairsType<T extends Pairs>(code: number, found: () => FoundPairs<T>): O
     kind: "composite",
     code,
     isInstance: value => !found().isWrongClass(value) && accepts(() => found().has.call(value as T, "a"), value),
-    isBare: isEmptyAndExtensible,
+    mutators: ["append", "delete", "set", ...(code === c.EXT_HEADERS ? [] : ["sort"])],
+    isBare: hasNoProperties,
     pairs: false,
     step: entryStep,
     fieldsToCreate: 0,

@@ -57,7 +57,7 @@ export const EXT_WIDE_TEXT = 0x02;
 export const EXT_BACK_REFERENCE = 0x03;
 export const EXT_REFERENCE = 0x04;
 export const EXT_SYMBOL = 0x0a;
-/** Wraps an object to add its subclass, integrity level and extra properties. */
+/** Wraps an object to add its subclass and extra properties. */
 export const EXT_WITH_EXTRAS = 0x0b;
 /** The number of an earlier string, in format 2. */
 export const EXT_REPEATED_STRING = 0x0d;

@@ -3,11 +3,10 @@ import type { Name } from "../../codec/classes/callable.ts";
 import { findNamed } from "../../codec/classes/names.ts";
 import { OpaqueName } from "../../codec/classes/opaque.ts";
 import type { Decoder } from "../../codec/decoder.ts";
-import { FROZEN, withExtras } from "../../codec/registry/with-extras.ts";
 import { membersOf } from "../../codec/types/collections.ts";
 import { instance } from "../../codec/types/instance.ts";
 import * as f from "../format.ts";
-import { isFrozen, type Kind } from "../kind.ts";
+import type { Kind } from "../kind.ts";
 import type { Cursor } from "./cursor.ts";
 
 /** Runs `work` with the decoder of embedded messages, whose options determine how classes are resolved. */
@@ -15,7 +14,7 @@ export interface Classes {
   withDecoder<T>(work: (decoder: Decoder) => T): T;
 }
 
-/** A `Kind` read from a collection. It restores the prototype and frozen state of objects, as the codec would. */
+/** A `Kind` read from a collection. It restores the prototype of objects, as the codec would. */
 export class StoredKind implements Kind {
   readonly traits: number;
   readonly className: Name | null;
@@ -69,7 +68,7 @@ export class StoredKind implements Kind {
       if (this.className !== null && prototype === null) return this.#opaque(record, classes);
       Object.setPrototypeOf(record, prototype);
     }
-    return isFrozen(this) ? Object.freeze(record) : record;
+    return record;
   }
 
   #opaque(record: Record<string, unknown>, classes: Classes): object {
@@ -77,7 +76,6 @@ export class StoredKind implements Kind {
     return classes.withDecoder(decoder => {
       const value = instance.create(fields, decoder)!;
       instance.fill(value, fields, decoder);
-      if (isFrozen(this)) withExtras.fill(value, [value, null, FROZEN, ""], decoder);
       return value;
     });
   }

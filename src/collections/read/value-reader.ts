@@ -205,8 +205,7 @@ export class ValueReader extends Cursor implements Classes {
     if (tag < f.NULL) return this.frequentString(((tag & f.TAG_PAYLOAD) << 8) | this.bytes[start]!);
     if (tag === f.FLOAT64) return this.view.getFloat64(start, true);
     if (tag !== f.DATE && tag !== f.FROZEN_DATE) return this.scalar(tag, start);
-    const date = new EngineDate(this.view.getFloat64(start, true));
-    return tag === f.DATE ? date : Object.freeze(date);
+    return new EngineDate(this.view.getFloat64(start, true));
   }
 
   /** Moves into the container at the cursor. */
@@ -261,10 +260,9 @@ export class ValueReader extends Cursor implements Classes {
     }
     let value: unknown;
     if (tag === f.RECORD) value = this.#readRecord(depth + 1);
-    else if (tag === f.ARRAY) value = this.#readArray(depth + 1);
+    else if (tag === f.ARRAY || tag === f.FROZEN_ARRAY) value = this.#readArray(depth + 1);
     else if (tag === f.OBJECT) value = this.#readObject(depth + 1);
-    else if (tag === f.MESSAGE) value = this.decode(this.readMessage());
-    else value = Object.freeze(this.#readArray(depth + 1));
+    else value = this.decode(this.readMessage());
     this.expectEnd();
     this.end = outerEnd;
     return value;

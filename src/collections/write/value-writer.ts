@@ -10,7 +10,7 @@ import { undefinedOrHole } from "../../codec/types/sparse-array.ts";
 import { CONSTANT_HOLE } from "../../codec/wire/constants.ts";
 import { EncodeError } from "../../codec/wire/errors.ts";
 import * as f from "../format.ts";
-import { entryTypeOptions, isOnlyFrozen, type Kind, kindOf } from "../kind.ts";
+import { entryTypeOptions, type Kind, kindOf } from "../kind.ts";
 import { type Message, ValueReader } from "../read/value-reader.ts";
 import type { AreaBuilder } from "./area-builder.ts";
 import { ByteWriter } from "./byte-writer.ts";
@@ -205,8 +205,8 @@ export class ValueWriter extends ByteWriter {
   #writeObject(object: object, p: number, depth: number): number {
     if (depth >= f.MAX_DEPTH) return this.#writeEmbedded(object, p);
     if (Array.isArray(object)) {
-      if (isPlainArray(object) && !hasHoles(object)) return this.#writeArray(f.ARRAY, object, p, depth + 1);
-      return this.#writeSpecial(object, p, depth);
+      if (isPlainArray(object) && !hasHoles(object)) return this.#writeArray(object, p, depth + 1);
+      return this.#writeEmbedded(object, p);
     }
     const prototype = Object.getPrototypeOf(object) as object | null;
     if (prototype === Object.prototype) {
@@ -215,36 +215,14 @@ export class ValueWriter extends ByteWriter {
     } else if (isDate(object, prototype) && date.isBare!(object) && !isSerialized(prototype!)) {
       return this.writeDouble(f.DATE, object.getTime(), p);
     }
-    return this.#writeSpecial(object, p, depth);
+    const kind = kindOf(object, prototype, this.#typeOptions);
+    if (kind === null) return this.#writeEmbedded(object, p);
+    return this.#writeRecord(object as Row, Object.keys(object), kind, p, depth + 1);
   }
 
-  /** Writes an object that is not plain data. */
-  #writeSpecial(object: object, p: number, depth: number): number {
-    const prototype = Object.getPrototypeOf(object) as object | null;
-    if (Array.isArray(object)) {
-      if (
-        prototype === Array.prototype &&
-        isOnlyFrozen(object, object.length + 1, this.#typeOptions) &&
-        !hasHoles(object)
-      ) {
-        this.version = 2;
-        return this.#writeArray(f.FROZEN_ARRAY, object, p, depth + 1);
-      }
-    } else if (isDate(object, prototype)) {
-      if (isOnlyFrozen(object, 0, this.#typeOptions)) {
-        this.version = 2;
-        return this.writeDouble(f.FROZEN_DATE, object.getTime(), p);
-      }
-    } else {
-      const kind = kindOf(object, prototype, this.#typeOptions);
-      if (kind !== null) return this.#writeRecord(object as Row, Object.keys(object), kind, p, depth + 1);
-    }
-    return this.#writeEmbedded(object, p);
-  }
-
-  #writeArray(tag: number, array: readonly unknown[], p: number, depth: number): number {
+  #writeArray(array: readonly unknown[], p: number, depth: number): number {
     const { length } = array;
-    const start = this.open(tag, p);
+    const start = this.open(f.ARRAY, p);
     const table = this.writeVarint(length, start);
     const first = this.reserveOffsets(table, length);
     p = first;

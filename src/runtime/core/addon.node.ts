@@ -30,8 +30,8 @@ export interface Addon {
   /** Counts an object's own keys that are not indexes. */
   readonly countNames?: (object: object) => number;
   /**
-   * Returns `BARE_OBJECT + n` for an ordinary, extensible object without elements that has n named properties, including
-   * private ones; `BARE_ARRAY` for an extensible array without named properties; and 0 if the hidden class proves neither.
+   * Returns `BARE_OBJECT + n` for an ordinary object without elements that has n named properties, including
+   * private ones; `BARE_ARRAY` for an array without named properties; and 0 if the hidden class proves neither.
    */
   readonly readHiddenClass?: (object: object) => number;
   /** Returns the same in the low 11 bits, and the object's identity hash above them. */
@@ -82,8 +82,7 @@ function passesSelfTest(read: (object: object) => number): boolean {
   const dictionary = { a: 1, b: 2, c: 3 };
   Reflect.deleteProperty(dictionary, "a");
   const proven = [{}, { a: 1, b: 2 }, hide({ a: 1, b: 2 }, "c"), hide({}, Symbol.iterator), [], [0.5]];
-  const closed = [{ a: 1 }, [1]].map(Object.preventExtensions);
-  const others = [...closed, dictionary, { 0: 1 }, hide([], "a"), new Map(), new Proxy({}, {})];
+  const others = [dictionary, { 0: 1 }, Object.freeze({ 0: 1 }), hide([], "a"), new Map(), new Proxy({}, {})];
   if (others.some(object => read(object) !== 0)) return false;
   return (
     proven.map(object => read(object)).join() ===

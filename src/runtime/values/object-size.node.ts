@@ -18,7 +18,7 @@ function classIn(summary: number): number {
 /**
  * V8 has no size estimate. This stands in for it as the filter of builtin-size.ts:
  *
- * - `BARE_OBJECT + n` if the hidden class proves that the object is ordinary and extensible, with n named properties
+ * - `BARE_OBJECT + n` if the hidden class proves that the object is ordinary, with n named properties
  * - `MAYBE_BUILTIN` if it may be a built-in whose data the codec can encode
  * - otherwise 0
  */
@@ -43,7 +43,7 @@ export function ownKeyCount(object: object): number {
 }
 
 export function hasNoExtraKeys(object: object, count: number, size?: number): boolean {
-  return size === BARE_OBJECT + count || (ownKeyCount(object) === count && Object.isExtensible(object));
+  return size === BARE_OBJECT + count || ownKeyCount(object) === count;
 }
 
 /** Up to this length, listing all keys is faster than `inspect`. */
@@ -83,11 +83,11 @@ const lastIndexOf = ({ length }: ArrayLike<unknown>): string | undefined => (len
 
 export function isOrdinaryArray(array: readonly unknown[], summary: number = hiddenClasses.read(array)): boolean {
   if (classIn(summary) === BARE_ARRAY) return true;
-  return hasNoOtherNames(array, 1, END_OF_ARRAY) && Object.isExtensible(array);
+  return hasNoOtherNames(array, 1, END_OF_ARRAY);
 }
 
 export function isOrdinaryTypedArray(array: ArrayBufferView): boolean {
-  return hasNoOtherNames(array as Uint8Array, 0, END_OF_VIEW) && Object.isExtensible(array);
+  return hasNoOtherNames(array as Uint8Array, 0, END_OF_VIEW);
 }
 
 export const isOrdinaryAfterBufferRead: (array: ArrayBufferView) => boolean = isOrdinaryTypedArray;

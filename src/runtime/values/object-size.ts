@@ -27,9 +27,9 @@ function bareSizeOf(create: () => object): number {
 const ARRAY_BYTES = bareSizeOf(() => [1, 2, 3]);
 const TYPED_ARRAY_BYTES = bareSizeOf(() => new Uint8Array(1));
 
-/** Whether an array is certainly extensible and free of named properties. If false, the caller must check fully. */
+/** Whether an array is certainly free of named properties. If false, the caller must check fully. */
 export function isOrdinaryArray(array: readonly unknown[], summary: number = summaryOf(array)): boolean {
-  return summary === ARRAY_BYTES && Object.isExtensible(array);
+  return summary === ARRAY_BYTES;
 }
 
 /** Like `isOrdinaryArray`, for a typed array. Reads `buffer` first, so that the size excludes the elements. */
@@ -40,7 +40,7 @@ export function isOrdinaryTypedArray(array: ArrayBufferView): boolean {
 
 /** Like `isOrdinaryTypedArray`, for a caller that has already read the array's `buffer`. */
 export function isOrdinaryAfterBufferRead(array: ArrayBufferView): boolean {
-  return shallowSizeOf(array) === TYPED_ARRAY_BYTES && Object.isExtensible(array);
+  return shallowSizeOf(array) === TYPED_ARRAY_BYTES;
 }
 
 /** Only the length is used, which lets JavaScriptCore skip allocating the array. */
@@ -49,11 +49,11 @@ export function ownKeyCount(object: object): number {
 }
 
 /**
- * Whether an object with `count` enumerable string keys has no other keys and is extensible. On V8, passing its
+ * Whether an object with `count` enumerable string keys has no other keys. On V8, passing its
  * `shallowSizeOf` makes this faster.
  */
 export function hasNoExtraKeys(object: object, count: number, _size?: number): boolean {
-  return ownKeyCount(object) === count && Object.isExtensible(object);
+  return ownKeyCount(object) === count;
 }
 
 export const MAX_STRING_LENGTH: number = 2 ** 31 - 1;

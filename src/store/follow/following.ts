@@ -36,7 +36,7 @@ export class Following {
     this.#reader = {
       get: (ref, options) => store.get(ref, options),
       share(ref, message) {
-        const views = new DecodedViews(true);
+        const views = new DecodedViews();
         const read = () => (message ? resolver.decode(message).value : store.peek(ref));
         return shareValue(codec.decoder.recording(views, read), views);
       },
