@@ -304,6 +304,7 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
    * ```
    */
   close(options?: CloseOptions): Promise<void>;
+  /** Like `close`, but if a wait has just failed, it first cancels the calls that are being waited for. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -410,6 +411,7 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
    * ```
    */
   close(options?: CloseOptions): Promise<void>;
+  /** Like `close`, but if a wait has just failed, it first cancels the calls that are being waited for. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -463,9 +465,9 @@ export declare abstract class PoolClient {
     ...args: NoInfer<Submitted<A>>
   ): Promise<Awaited<R>>;
   /**
-   * Yields refs in the order they become ready, including those of failed tasks. If none becomes ready within
-   * `timeout`, the loop ends without the remaining refs.
+   * Yields refs in the order they become ready, including those of failed tasks.
    *
+   * @throws (rejects) TimedOutError if no further ref becomes ready within `timeout`; AbortedError.
    * @example `for await (const done of pool.asCompleted(refs)) console.log(await pool.get(done));`
    */
   asCompleted<T>(refs: Iterable<ObjectRef<T>>, options?: WaitOptions): AsyncGenerator<ObjectRef<T>, void>;

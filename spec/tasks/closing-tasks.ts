@@ -58,7 +58,46 @@ export const silent = task(import.meta, "silent", async function* () {
   await new Promise(() => undefined);
 });
 
+function fail(..._inputs: unknown[]): never {
+  throw new Error("broken");
+}
+
+function untilAborted(): Promise<void> {
+  const { signal } = taskContext()!;
+  return new Promise(resolve => (signal.aborted ? resolve() : signal.addEventListener("abort", () => resolve())));
+}
+
+export const failing = task(import.meta, "failing", fail);
+
+export const failingStream = task(import.meta, "failingStream", function* () {
+  yield 1;
+  fail();
+});
+
+/** Fails for 3, and for larger numbers runs until it is cancelled. */
+export const failsOrHangs = task(import.meta, "failsOrHangs", async (i: number, _input?: unknown) => {
+  if (i === 3) fail();
+  if (i > 3) await untilAborted();
+});
+
+/** Returns the name of the error that leaves the block of an actor. */
+export const supervise = task(import.meta, "supervise", async (): Promise<string | undefined> => {
+  try {
+    await using clerk = await Clerks.create();
+    await Promise.all([clerk.fail(), clerk.waitForAbort()]);
+    return undefined;
+  } catch (error) {
+    return (error as Error).name;
+  }
+});
+
 class Clerk {
+  fail(): void {
+    fail();
+  }
+  waitForAbort(): Promise<void> {
+    return untilAborted();
+  }
   note(file: string, ms = 20, _input?: unknown): Promise<void> {
     return noteLater.run(file, ms);
   }

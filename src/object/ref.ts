@@ -31,6 +31,16 @@ export interface RefWatcher {
   onUse(): void;
   /** The ref is about to be released. */
   onDispose(): void;
+  /** A `get` of `targets`, of which the ref is the first with a watcher, has begun. Returns the promise for its caller. */
+  onGet<T>(targets: readonly unknown[], read: Promise<T>): Promise<T>;
+  /** Another kind of wait for `targets` has failed. */
+  onFailedWait(targets: readonly unknown[]): void;
+}
+
+/** The first watcher among these targets. */
+export function watcherOf(targets: readonly unknown[]): RefWatcher | undefined {
+  for (const target of targets) if (isRef(target) && target.watcher !== null) return target.watcher;
+  return undefined;
 }
 
 /** Where an object was created. Other nodes fetch it from there. */

@@ -47,6 +47,7 @@ import { ReadMode } from "./read/read-mode.ts";
 import type { Resolver } from "./read/resolver.ts";
 import type { Refs } from "./refs.ts";
 import type { Target, ValueOf } from "./target.ts";
+import { failedWait, watched } from "./target.ts";
 import { PUT_ASYNC_TIMEOUT_MS } from "./timeouts.ts";
 import type { UpdateOptions } from "./update/update-options.ts";
 import { SUBSCRIBE_OPTION_NAMES, type SubscribeOptions, Subscription } from "./wait/subscription.ts";
@@ -428,13 +429,13 @@ export class Store implements Disposable {
         const names = this.#internals.clusterNamesFor(options);
         if (names !== undefined) return names.get(target, options);
       }
-      if (Array.isArray(target)) return this.#internals.pendingReads.getMany(target, options);
+      if (Array.isArray(target)) return watched(target, this.#internals.pendingReads.getMany(target, options));
       const found = this.#resolver.resolve(target as Target, ReadMode.IN_MEMORY);
       return "absent" in found
-        ? this.#internals.pendingReads.get(target as Target, options)
+        ? watched([target], this.#internals.pendingReads.get(target as Target, options))
         : Promise.resolve(found.value);
     } catch (error) {
-      return this.#getAgain(error, target, options);
+      return watched([target].flat(), this.#getAgain(error, target, options));
     }
   }
 
@@ -455,9 +456,13 @@ export class Store implements Disposable {
   getSync<const R extends Target | readonly Target[]>(target: R, options?: GetSyncOptions): ValueOf<R>;
   getSync(target: Target | readonly Target[], options?: GetSyncOptions, list?: unknown): unknown {
     if (options !== undefined) checkOptions(options, WAIT_OPTIONS, GET_SYNC_OPTION_NAMES, list !== undefined);
-    return Array.isArray(target)
-      ? this.#internals.pendingReads.getSyncMany(target, options)
-      : this.#internals.pendingReads.getSync(target as Target, options);
+    try {
+      return Array.isArray(target)
+        ? this.#internals.pendingReads.getSyncMany(target, options)
+        : this.#internals.pendingReads.getSync(target as Target, options);
+    } catch (error) {
+      throw failedWait([target].flat(), error);
+    }
   }
 
   /**
@@ -548,7 +553,11 @@ export class Store implements Disposable {
     list?: unknown,
   ): Promise<{ ready: R[]; pending: R[] }> {
     checkOptions(options, WAIT_OPTIONS, WAIT_OPTION_NAMES, list !== undefined);
-    return this.#internals.pendingReads.wait(targets, options);
+    try {
+      return await this.#internals.pendingReads.wait(targets, options);
+    } catch (error) {
+      throw failedWait([targets].flat(), error);
+    }
   }
 
   /**

@@ -2,7 +2,7 @@ import { ObjectLostError, type StoreError } from "../base/errors.ts";
 import { Code } from "../native/code.ts";
 import { Home } from "../native/layout.ts";
 import type { Segment } from "../native/segment.ts";
-import { idText, isRefText, ObjectRef, parsedOriginOf, type RefHome } from "../object/ref.ts";
+import { idText, isRefText, ObjectRef, parsedOriginOf, type RefHome, watcherOf } from "../object/ref.ts";
 
 /** Identifies an object: a ref, an exported ref string, or a name. */
 export type Target<T = unknown> = ObjectRef<T> | string;
@@ -31,6 +31,17 @@ export function targetOf(target: Target, home: RefHome | null = null): Target {
 export function areRefs(targets: readonly Target[]): targets is readonly ObjectRef[] {
   for (let i = 0; i < targets.length; i++) if (typeof targets[i] === "string") return false;
   return true;
+}
+
+/** Passes a `get` through the watcher of its targets, if they have one. */
+export function watched<T>(targets: readonly unknown[], read: Promise<T>): Promise<T> {
+  return watcherOf(targets)?.onGet(targets, read) ?? read;
+}
+
+/** Reports a failed wait to the watcher of its targets, and returns its error. */
+export function failedWait(targets: readonly unknown[], error: unknown): unknown {
+  watcherOf(targets)?.onFailedWait(targets);
+  return error;
 }
 
 /** Interprets user input as a ref string or a name. */

@@ -355,8 +355,9 @@ export class Pool extends PoolClient implements AsyncDisposable {
     }
   }
 
+  /** Like `close`, but if a wait has just failed, it first cancels the calls that are being waited for. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
+    await this.shutdown.close(this.#closable, undefined, this.abandonment());
   }
 
   /** @internal */

@@ -172,7 +172,7 @@ function cancel(call: DeferredCall): void {
   call.outbox.fail(call, cancelled(call.name));
 }
 
-function cancelled(task: string, message = cancelledMessage(task, undefined)): Error {
+export function cancelled(task: string, message = cancelledMessage(task, undefined)): Error {
   return requested(new TaskCancelledError(message, { task, pid: 0 }));
 }
 

@@ -1,17 +1,17 @@
-import { checkOptions, wrongType } from "../../base/arguments.ts";
-import { whenAborted } from "../../base/async/race.ts";
-import { OptionNames } from "../../base/option-names.ts";
+import { race, whenAborted } from "../../base/async/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { RETAIN_REFERENCE } from "../../codec/wire/constants.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
+import type { EncodedCopy } from "../../object/encoded.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
-import { now, sleep } from "../../runtime/time/clock.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { attachmentOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ValueOf } from "../../store/target.ts";
 import { beginWait } from "../../store/wait/thread-waits.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { discard, isPending, type ListSource, pendingRefs } from "../protocol/arguments.ts";
+import { withoutFingerprints } from "../protocol/definitions.ts";
 import { TaskQueueFullError, UnfinishedCallsError } from "../protocol/errors.ts";
 import {
   type ActorAddress,
@@ -23,7 +23,8 @@ import {
   wordsOf,
 } from "../protocol/messages.ts";
 import type { MethodCall, NewActor, TaskCall } from "../protocol/task-call.ts";
-import { CallSender, keyOf } from "./call-sender.ts";
+import { asCompleted } from "./as-completed.ts";
+import { CallSender, cancelled, keyOf } from "./call-sender.ts";
 import { currentCaller, currentContext, currentJob } from "./context.ts";
 import type { CallRequest } from "./deferred-calls.ts";
 import { type AllMapOptions, checkMap, type MapOptions, runMap } from "./map.ts";
@@ -47,18 +48,8 @@ import {
   type TaskPool,
   unbind,
 } from "./task.ts";
-
-/** The state of `asCompleted`. `ready` is in reverse order, so it can be popped. */
-interface CompletionState<T> {
-  ready: ObjectRef<T>[];
-  pending: ObjectRef<T>[];
-}
-
-/** `asCompleted` rescans all pending refs for each result. With more refs than this, it pauses between scans. */
-const THROTTLE_ABOVE_REFS = 1000;
-
-const AS_COMPLETED_OPTION_NAMES = new OptionNames<WaitOptions>("asCompleted", { timeout: 1, signal: 1 });
-const REFS_PER_MS = 500;
+import { callsOf } from "./unread-failures.ts";
+import { type OwnCall, Waits } from "./waits.ts";
 
 /** What the host needs to know about a call's arguments. */
 interface Inputs extends Pick<TaskCall, "consumes"> {
@@ -72,6 +63,8 @@ const NO_INPUTS: Inputs = { consumes: undefined, refs: [], isDependent: false };
 /** A task call that the host does not have yet. It must not retain the arguments, whose views would fill the store. */
 interface Submission {
   readonly task: Task;
+  /** The chunks of a `map` have none. */
+  readonly own?: OwnCall;
   readonly inputs: Inputs;
   readonly options: CallOptions;
   /** With "map", runs the task once per argument and returns one array of results. */
@@ -127,10 +120,16 @@ export abstract class PoolClient implements TaskPool {
     track: work => this.shutdown.track(work, 0),
   });
   readonly #signals = new Signals(this);
+  readonly #applicationWaits = new Waits();
+  readonly #taskWaits = new WeakMap<object, Waits>();
   /** How many calls the queue accepts beyond its limit for now. */
   #allowance = 0;
   /** `submitAsync` calls waiting for space in the queue. */
-  readonly #waiting: { readonly resolve: () => void; readonly signal: AbortSignal | undefined }[] = [];
+  readonly #waiting: {
+    readonly resolve: () => void;
+    readonly signal: AbortSignal | undefined;
+    readonly own: OwnCall | undefined;
+  }[] = [];
 
   /** @internal Whether the host is a cluster node, so tasks may run on other nodes. */
   protected get isNode(): boolean {
@@ -152,11 +151,41 @@ export abstract class PoolClient implements TaskPool {
   /** @internal */
   protected abstract startActor(actor: NewActor): Promise<ActorId>;
 
+  /** @internal The waits of the current caller. */
+  get waits(): Waits {
+    const context = currentContext();
+    if (context === undefined) return this.#applicationWaits;
+    return this.#taskWaits.getOrInsertComputed(context, () => new Waits());
+  }
+
+  /** @internal Begins every call. @throws InvalidArgumentError if the pool is closing */
+  beginCall(actor?: string): OwnCall {
+    this.shutdown.checkAccepts(this);
+    return this.waits.begin(actor);
+  }
+
+  /** @internal If a wait has just failed, returns a function that cancels the calls for which disposal must not wait. */
+  protected abandonment(actor?: string): (() => void) | undefined {
+    const { waits } = this;
+    if (!waits.hasFailed) return undefined;
+    return () => {
+      const calls = waits.takeAbandoned(actor);
+      if (calls.length === 0) return;
+      for (const call of calls) call.abort?.();
+      // A deferred call whose caller has a promise may have no results yet.
+      const results = new Set(calls.map(call => call.results));
+      this.sender.fail(call => (results.has(call.results) ? cancelled(call.name) : undefined));
+      this.#signals.cancel(calls.flatMap(call => call.results.slice(0, 1).map(wordsOf)));
+    };
+  }
+
   /** @internal See `Actor.create`. */
   async createActor(actor: NewActor): Promise<ActorId> {
-    this.shutdown.checkAccepts(this);
+    const own = this.beginCall();
     this.checkOpen();
-    return await this.shutdown.track(this.startActor(actor));
+    // An actor that is still starting stops with the pool.
+    const started = race(this.startActor(actor), { signal: own.signal(withoutFingerprints(actor.type)) });
+    return await own.deliver(this.shutdown.track(started));
   }
 
   get #queueRoom(): number {
@@ -165,20 +194,21 @@ export abstract class PoolClient implements TaskPool {
 
   /** @internal See `Task.submit`. */
   submit(task: Task, args: readonly unknown[], options: CallOptions = {}): RefsOfCall {
-    this.shutdown.checkAccepts(this);
+    const own = this.beginCall();
     this.checkOpen();
     if (this.#queueRoom <= 0) throw new TaskQueueFullError(this.queueLimit);
-    const call = { task, inputs: this.#inputsOf(args), options, kind: "submit" as const };
+    const call = { task, own, inputs: this.#inputsOf(args), options, kind: "submit" as const };
     return this.#send(call, this.#listOf(task, options)(args)) as RefsOfCall;
   }
 
   /** @internal See `Task.submitAsync`. */
   async submitAsync(task: Task, args: readonly unknown[], options: CallOptions = {}): Promise<RefsOfCall> {
-    this.shutdown.checkAccepts(this);
+    const own = this.beginCall();
     this.checkOpen();
-    const call = { task, inputs: this.#inputsOf(args), options, kind: "submitAsync" as const };
+    const call = { task, own, inputs: this.#inputsOf(args), options, kind: "submitAsync" as const };
+    const submitted = this.#submitWhenFits(call, this.#listOf(task, options)(args));
     // An `await` would retain the arguments.
-    return this.#submitWhenFits(call, this.#listOf(task, options)(args));
+    return submitted instanceof Promise ? own.deliver(submitted) : submitted;
   }
 
   // Submits a call, capturing its arguments now. Returns a promise only if it must wait for queue or store space. With
@@ -189,9 +219,9 @@ export abstract class PoolClient implements TaskPool {
     const signal = call.stopped ?? call.options.signal;
     if (this.#queueRoom <= 0 && !signal?.aborted) {
       // Copy the arguments to private memory while waiting. Running tasks may need the store's space to finish.
-      const copy = isRef(list) ? undefined : valuesOf(this.store).codec.encoder.encodeCopy(list);
+      const copy = isRef(list) ? undefined : this.#copyOf(list, call.own);
       const [waiting, source] = [{ ...call, options: { ...call.options } }, copy ?? list];
-      const submitted = this.#whenQueueHasSpace(signal, () => this.#submitWhenFits(waiting, source));
+      const submitted = this.#whenQueueHasSpace(call, signal, () => this.#submitWhenFits(waiting, source));
       submitted.catch(() => copy?.[Symbol.dispose]());
       return this.shutdown.track(submitted);
     }
@@ -199,8 +229,34 @@ export abstract class PoolClient implements TaskPool {
     return this.#send(call, list);
   }
 
+  #copyOf(list: ListSource, own: OwnCall | undefined): EncodedCopy {
+    own?.beginArguments();
+    try {
+      return valuesOf(this.store).codec.encoder.encodeCopy(list);
+    } finally {
+      own?.endArguments();
+    }
+  }
+
+  #request(
+    own: OwnCall | undefined,
+    request: CallRequest,
+    list: unknown,
+    concurrency: number,
+  ): Promise<void> | undefined {
+    own?.beginArguments();
+    try {
+      const sent = this.sender.submit(request, list, concurrency);
+      // The results of other calls would be retained.
+      if (own !== undefined && (sent !== undefined || request.kind === "run")) own.results = request.results;
+      return sent;
+    } finally {
+      own?.endArguments();
+    }
+  }
+
   #send(call: Submission, list: ListSource): RefsOfCall | Promise<RefsOfCall> {
-    const { task, inputs, options, kind, hasSignal, stopped: signal = options.signal } = call;
+    const { task, own, inputs, options, kind, hasSignal, stopped: signal = options.signal } = call;
     const rules = jobOptionsOf(task.options, options, hasSignal);
     const { isDependent } = inputs;
     // Tasks that the scheduler may start ahead of others must not be deferred behind them.
@@ -215,10 +271,10 @@ export abstract class PoolClient implements TaskPool {
     const request = { name: task.name, kind, key, priority, isDependent, signal, results, resultCount, send };
     const refs = () => {
       const [first, second] = results as [ObjectRef<number>, ObjectRef<StreamCell | null>];
-      if (kind === "submit" || kind === "submitAsync") this.shutdown.unread.watch(first, results);
+      if (kind === "submit" || kind === "submitAsync") this.shutdown.unread.watch(own!, first, results);
       return returns !== undefined ? [...results] : isStream ? new RefStream(first, second, this) : first;
     };
-    return this.sender.submit(request, list, this.workers + this.otherWorkers || 1)?.then(refs) ?? refs();
+    return this.#request(own, request, list, this.workers + this.otherWorkers || 1)?.then(refs) ?? refs();
   }
 
   #inputsOf(args: readonly unknown[]): Inputs {
@@ -227,15 +283,21 @@ export abstract class PoolClient implements TaskPool {
     return { consumes: true, refs: args.filter(isRef), isDependent };
   }
 
-  async #whenQueueHasSpace<T>(signal: AbortSignal | undefined, submit: () => T | Promise<T>): Promise<T> {
+  async #whenQueueHasSpace<T>(
+    { task, own }: Submission,
+    signal: AbortSignal | undefined,
+    submit: () => T | Promise<T>,
+  ): Promise<T> {
     try {
       // Recheck after waking, because another call may have filled the queue again.
       while (this.#queueRoom <= 0 && !signal?.aborted) {
         const { promise, resolve } = Promise.withResolvers<void>();
         const forget = signal && whenAborted(signal, resolve);
-        this.#waiting.push({ resolve, signal });
+        if (own !== undefined) own.abort = resolve;
+        this.#waiting.push({ resolve, signal, own });
         await promise;
         forget?.();
+        if (own?.isCancelled) throw cancelled(task.name);
       }
       return await submit();
     } catch (error) {
@@ -254,9 +316,9 @@ export abstract class PoolClient implements TaskPool {
   /** @internal Wakes up to `count` of the calls that wait for space in the queue. One that finds none would lose its turn. */
   protected wake(count: number): void {
     for (let woken = 0; this.#waiting.length > 0 && woken < Math.min(count, this.#queueRoom);) {
-      const { resolve, signal } = this.#waiting.shift()!;
+      const { resolve, signal, own } = this.#waiting.shift()!;
       resolve();
-      if (!signal?.aborted) woken++;
+      if (!signal?.aborted && !own?.isCancelled) woken++;
     }
   }
 
@@ -305,7 +367,8 @@ export abstract class PoolClient implements TaskPool {
 
   /** @internal Returns a ref to the result of a "call", or a promise for the value of a "run". */
   callActor(actor: ActorId, method: string, args: readonly unknown[], kind: "call" | "run"): unknown {
-    this.shutdown.checkAccepts(this);
+    const key = keyOf(actor);
+    const own = this.beginCall(key);
     this.checkOpen();
     const { number, node, concurrency = 1 } = actor;
     const pending = pendingRefs(this.store, args);
@@ -317,18 +380,19 @@ export abstract class PoolClient implements TaskPool {
       stored = args;
       this.sendCall({ number, node }, { method, args, needs, result: results[0]!, actorCall, caller });
     };
-    const request = { name: method, kind, key: keyOf(actor), priority: 0, actor, results, resultCount: 1, send };
-    const sent = this.sender.submit(request, withContext(args, captureContext()), concurrency)?.then(() => results[0]!);
+    const request = { name: method, kind, key, priority: 0, actor, results, resultCount: 1, send };
+    const sent = this.#request(own, request, withContext(args, captureContext()), concurrency)?.then(() => results[0]!);
     // Release the ref explicitly, or the freed arguments would occupy a table entry until the next GC.
-    if (sent !== undefined) return this.#valueOf(sent, results).finally(() => stored?.[Symbol.dispose]());
-    if (kind === "run") return this.#valueOf(results[0]!, results);
-    this.shutdown.unread.watch(results[0]!);
+    if (sent !== undefined) return own.deliver(this.#valueOf(sent, results).finally(() => stored?.[Symbol.dispose]()));
+    if (kind === "run") return own.deliver(this.#valueOf(results[0]!, results));
+    this.shutdown.unread.watch(own, results[0]!);
     return results[0]!;
   }
 
   /** @internal Stops an actor once its calls have finished. @throws (rejects) UnfinishedCallsError, TaskError */
   async disposeActor(actor: ActorAddress): Promise<void> {
     const deadline = now() + timeouts.closeMs;
+    this.abandonment(keyOf(actor))?.();
     const flushed = this.sender.flush(actor, deadline);
     const unsent = flushed === undefined ? 0 : await flushed;
     const count = unsent + (await this.ask("endActor", { actor, waitMs: Math.max(0, Math.ceil(deadline - now())) }));
@@ -378,6 +442,7 @@ export abstract class PoolClient implements TaskPool {
   get<T>(refs: readonly ObjectRef<T>[], options?: WaitOptions): Promise<T[]>;
   get<const R extends ObjectRef | readonly ObjectRef[]>(refs: R, options?: WaitOptions): Promise<ValueOf<R>>;
   get(refs: ObjectRef | readonly ObjectRef[], options?: WaitOptions): Promise<unknown> {
+    this.waits.hasFailed = false;
     return this.store.get(refs, options);
   }
 
@@ -402,15 +467,15 @@ export abstract class PoolClient implements TaskPool {
     // Not an async function, which would retain the arguments while it waits.
     try {
       const { task: called, options } = unbind(task, "run", this);
-      this.shutdown.checkAccepts(this);
+      const own = this.beginCall();
       const ended = this.isHost ? Promise.withResolvers<void>() : undefined;
       const inputs = this.#inputsOf(args);
-      const call = { task: called, inputs, options, kind: "run" as const, bareResults, onEnd: ended?.resolve };
+      const call = { task: called, own, inputs, options, kind: "run" as const, bareResults, onEnd: ended?.resolve };
       const submitted = this.#submitWhenFits(call, this.#listOf(called, options)(args));
-      return this.#valueOf(submitted, bareResults, ended?.promise);
+      return own.deliver(this.#valueOf(submitted, bareResults, ended?.promise));
     } catch (error) {
       for (const result of bareResults) discard(result);
-      return Promise.reject(error);
+      return this.waits.deliver([], Promise.reject(error));
     }
   }
 
@@ -437,33 +502,13 @@ export abstract class PoolClient implements TaskPool {
   }
 
   /**
-   * Yields refs in the order they become ready, including those of failed tasks. If none becomes ready within
-   * `timeout`, the loop ends without the remaining refs.
+   * Yields refs in the order they become ready, including those of failed tasks.
    *
+   * @throws (rejects) TimedOutError if no further ref becomes ready within `timeout`; AbortedError.
    * @example `for await (const done of pool.asCompleted(refs)) console.log(await pool.get(done));`
    */
   asCompleted<T>(refs: Iterable<ObjectRef<T>>, options?: WaitOptions): AsyncGenerator<ObjectRef<T>, void> {
-    checkOptions(options, "{ timeout: 5000 }", AS_COMPLETED_OPTION_NAMES);
-    if (typeof refs?.[Symbol.iterator] !== "function") throw wrongType("refs", refs, "an array of refs");
-    return this.#eachCompleted({ ready: [], pending: [...refs] }, AS_COMPLETED_OPTION_NAMES.pick(options ?? {}));
-  }
-
-  // Keeps refs in `state` and never in local variables, whose old values JavaScriptCore retains in a generator. Each
-  // result must be released once it is yielded, because all the results together may not fit in the store.
-  async *#eachCompleted<T>(state: CompletionState<T>, options?: WaitOptions): AsyncGenerator<ObjectRef<T>, void> {
-    while (state.pending.length > 0) {
-      await this.#findCompleted(state, options);
-      if (state.ready.length === 0) return;
-      const end = now() + state.pending.length / REFS_PER_MS;
-      while (state.ready.length > 0) yield state.ready.pop()!;
-      if (state.pending.length > THROTTLE_ABOVE_REFS) await sleep(Math.max(0, end - now()));
-    }
-  }
-
-  async #findCompleted<T>(state: CompletionState<T>, options?: WaitOptions): Promise<void> {
-    const { ready, pending } = await this.store.wait(state.pending, { ...options, count: 1 });
-    state.ready = ready.reverse();
-    state.pending = pending;
+    return asCompleted(this.store, this.waits, refs, options);
   }
 
   /**
@@ -488,7 +533,7 @@ export abstract class PoolClient implements TaskPool {
   async map(task: unknown, items: Items, options?: AllMapOptions): Promise<unknown[]> {
     const { task: called, options: chunkOptions } = unbind(task, "map", this);
     const settings = checkMap(items, options, chunkOptions.signal);
-    this.shutdown.checkAccepts(this);
+    const own = this.beginCall();
     const abortable = (settings.signal ?? settings.timeoutMs) !== undefined && { hasSignal: true as const };
     using holds = new DisposableStack();
     const shared = settings.args.length > 0 && holds.use(pendingOf(this.store).promise() as ObjectRef<unknown[]>);
@@ -513,7 +558,12 @@ export abstract class PoolClient implements TaskPool {
       cancel: result => this.cancel(result),
       abort: results => this.#signals.cancel(results.map(wordsOf)),
     };
-    return await this.shutdown.track(runMap(pool, called.name, items, settings), 0);
+    const signal = AbortSignal.any([own.signal(called.name), settings.signal ?? []].flat());
+    const mapped = this.shutdown.track(runMap(pool, called.name, items, { ...settings, signal }), 0);
+    return await own.waits.deliver(
+      [own, ...callsOf(settings.args), ...callsOf(Array.isArray(items) ? items : [])],
+      mapped,
+    );
   }
 }
 

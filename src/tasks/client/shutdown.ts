@@ -100,7 +100,8 @@ export class Shutdown {
     }
   }
 
-  async close(pool: Closable, options: CloseOptions | undefined): Promise<void> {
+  /** While the pool drains, `cancelAbandoned` is called again and again, because a call that ends may free others. */
+  async close(pool: Closable, options: CloseOptions | undefined, cancelAbandoned?: () => void): Promise<void> {
     checkOptions(options, "{ drain: false }", OPTION_NAMES);
     const drain = options?.drain ?? undefined;
     const timeoutMs = timeoutOf(options, drain ? Infinity : timeouts.closeMs);
@@ -111,7 +112,11 @@ export class Shutdown {
     // Only the calls of `close` that were waiting report the cancelled calls.
     if (this.#closed !== undefined) return await this.#closed.catch(ignore);
     let count = 0;
-    if (drain === undefined && !(await this.#waitUntil(pool, timeoutMs, signal => this.#isFinished(pool, signal))))
+    const isFinished = (signal: AbortSignal) => {
+      cancelAbandoned?.();
+      return this.#isFinished(pool, signal);
+    };
+    if (drain === undefined && !(await this.#waitUntil(pool, timeoutMs, isFinished)))
       count = await this.#countUnfinished(pool);
     this.#closed ??= this.#close(pool, count, timeoutMs);
     await this.#closed;

@@ -5,6 +5,7 @@ import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
+import { watched } from "../../store/target.ts";
 import { findPool, type OpenPool } from "./current.ts";
 import { type StreamUse, watchStream } from "./open-streams.ts";
 import type { Canceller } from "./signals.ts";
@@ -88,7 +89,7 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
     try {
       for (;;) {
         use.readAt = Infinity;
-        const cell = await this.#readCell(pool.store);
+        const cell = await watched([this.#end], this.#readCell(pool.store));
         if (cell === null) break;
         if (cell.gate !== undefined) {
           if (checkpoint !== undefined) pool.resumeStream(checkpoint, true);

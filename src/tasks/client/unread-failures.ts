@@ -6,7 +6,7 @@
 import { attempt } from "../../base/attempt.ts";
 import type { WarningCode } from "../../base/warnings.ts";
 import { beforeCollecting } from "../../gc/thread.ts";
-import { type ObjectRef, type RefWatcher, weakCopyOf } from "../../object/ref.ts";
+import { isRef, type ObjectRef, type RefWatcher, weakCopyOf } from "../../object/ref.ts";
 import { now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { gateOf, refsOf, storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
@@ -14,6 +14,7 @@ import { errorIn, isPending } from "../protocol/arguments.ts";
 import type { TaskError } from "../protocol/errors.ts";
 import { errorTextOf, failureOf, requestedErrors } from "../protocol/failure.ts";
 import { UNREAD_POLL_MS, UNREAD_POLL_MS_PER_RESULT } from "../timeouts.ts";
+import type { OwnCall } from "./waits.ts";
 
 /** A pool warns of at most this many tasks. */
 const MAX_WARNINGS = 100;
@@ -36,12 +37,25 @@ class Watch implements RefWatcher {
   others: ObjectRef[] | undefined;
   failure: { readonly task: string; readonly message: string; readonly stack: string | null } | undefined;
 
-  constructor(result: ObjectRef) {
+  constructor(
+    result: ObjectRef,
+    readonly call: OwnCall,
+  ) {
     this.result = result;
+    call.setResult(result);
   }
 
   onUse(): void {
     this.result = undefined;
+    this.call.onUse();
+  }
+
+  onGet<T>(targets: readonly unknown[], read: Promise<T>): Promise<T> {
+    return this.call.waits.deliver(callsOf(targets), read);
+  }
+
+  onFailedWait(targets: readonly unknown[]): void {
+    this.call.waits.onFailure(callsOf(targets));
   }
 
   onDispose(): void {
@@ -73,6 +87,13 @@ class Watch implements RefWatcher {
   }
 }
 
+/** The calls whose `submit` has returned a ref among these values. */
+export function callsOf(values: readonly unknown[]): OwnCall[] {
+  const calls: OwnCall[] = [];
+  for (const value of values) if (isRef(value) && value.watcher instanceof Watch) calls.push(value.watcher.call);
+  return calls;
+}
+
 /** The results of a pool's calls that are not known to have been read, or to have succeeded. */
 export class UnreadFailures {
   #watches: Watch[] = [];
@@ -81,8 +102,8 @@ export class UnreadFailures {
   readonly #warned = new Set<string>();
 
   /** Watches the results of a call. The first one is stored last. */
-  watch(result: ObjectRef, all?: readonly ObjectRef[]): void {
-    const watch = new Watch(result);
+  watch(call: OwnCall, result: ObjectRef, all?: readonly ObjectRef[]): void {
+    const watch = new Watch(result, call);
     result.watcher = watch;
     if (all !== undefined && all.length > 1) {
       watch.others = all.slice(1).map(weaken);

@@ -256,8 +256,9 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     this.wake(Infinity);
   }
 
+  /** Like `close`, but if a wait has just failed, it first cancels the calls that are being waited for. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
+    await this.shutdown.close(this.#closable, undefined, this.abandonment());
   }
 
   /** @internal */

@@ -4,7 +4,7 @@ import { isStoredError } from "../../codec/wire/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import type { EncodedCopy } from "../../object/encoded.ts";
-import { ObjectRef } from "../../object/ref.ts";
+import { ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { type GatedStore, gateOf, inspectorOf, pendingOf, refsOf, storeOfRef, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { OVERFLOWS } from "../../store/wait/wait-options.ts";
@@ -57,7 +57,9 @@ export function outcomeOf<T>(
 ): { readonly value: T } | { readonly error: unknown } | undefined {
   if (timeoutMs === 0 && isPending(store, ref)) return undefined;
   try {
-    return { value: store.getSync(ref, timeoutMs === 0 ? undefined : { timeout: timeoutMs }) };
+    // The ref may be the application's own, whose watcher must not take this for one of its reads.
+    const copy = ref.watcher === null ? ref : (weakCopyOf(ref, ref.home) as ObjectRef<T>);
+    return { value: store.getSync(copy, timeoutMs === 0 ? undefined : { timeout: timeoutMs }) };
   } catch (error) {
     if (error instanceof LockTimeoutError || isPending(store, ref)) throw error;
     return { error };

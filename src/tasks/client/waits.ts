@@ -1,0 +1,166 @@
+/**
+ * Disposal cannot see the exception that ends its block, but a pool knows that it has delivered one. If a wait has failed,
+ * and its caller has not used the pool since, disposal cancels the calls that the caller was waiting for.
+ */
+
+import { attempt } from "../../base/attempt.ts";
+import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
+import { nextTurn } from "../../runtime/time/clock.ts";
+import { gateOf, storeOfRef } from "../../store/access.ts";
+import { errorIn, isPending } from "../protocol/arguments.ts";
+import { cancelled } from "./call-sender.ts";
+
+/** Minimum length of the list of consumers before the finished ones are removed from it. */
+const MIN_PRUNE_LENGTH = 64;
+
+const NO_CALLS: readonly OwnCall[] = [];
+
+/** The call whose arguments are being encoded. */
+let encoding: OwnCall | undefined;
+
+/** A call of a task or an actor, as its caller knows it. */
+export class OwnCall {
+  /** Empty until the results exist. These refs must not retain them. */
+  results: readonly ObjectRef[] = [];
+  /** The calls whose results are in its arguments, at any depth. */
+  inputs = NO_CALLS;
+  /** Cancels work that has no result yet. */
+  abort: (() => void) | undefined;
+  isCancelled = false;
+
+  /** `actor` is the `keyOf` the actor that is called. */
+  constructor(
+    readonly waits: Waits,
+    readonly sequence: number,
+    readonly actor: string | undefined,
+  ) {}
+
+  get isPending(): boolean {
+    const store = this.results[0] && storeOfRef(this.results[0]);
+    return store !== undefined && isPending(store, this.results[0]!);
+  }
+
+  get hasSucceeded(): boolean {
+    const [result] = this.results;
+    const store = result && storeOfRef(result);
+    if (store === undefined || this.isPending || this.isCancelled) return false;
+    return attempt(() => gateOf(store).tryNow(store => store.contains(result!) && !errorIn(store, result!))) === true;
+  }
+
+  setResult(result: ObjectRef): void {
+    this.results = [weakCopyOf(result, result.home)];
+  }
+
+  /** Returns a signal that aborts with a TaskCancelledError if disposal cancels the call. */
+  signal(name: string): AbortSignal {
+    const controller = new AbortController();
+    this.abort = () => controller.abort(cancelled(name));
+    return controller.signal;
+  }
+
+  /** See `Waits.deliver`. */
+  deliver<T>(wait: Promise<T>): Promise<T> {
+    return this.waits.deliver([this], wait);
+  }
+
+  /** Until `endArguments`, the results that are encoded become inputs of this call. */
+  beginArguments(): void {
+    encoding = this;
+  }
+
+  endArguments(): void {
+    encoding = undefined;
+    if (this.inputs.length > 0) this.waits.addConsumer(this);
+  }
+
+  /** Its result is being read or encoded. */
+  onUse(): void {
+    if (encoding?.waits !== this.waits) return;
+    if (encoding.inputs === NO_CALLS) encoding.inputs = [];
+    (encoding.inputs as OwnCall[]).push(this);
+  }
+}
+
+/** The waits of one caller for its calls in one pool. A caller is the application, a task or a call of an actor. */
+export class Waits {
+  /** Whether the last thing that the pool did for this caller was to deliver an error. */
+  hasFailed = false;
+  /** The calls of the waits that have failed since the last call. */
+  readonly #failed = new Set<OwnCall>();
+  /** The calls of each unsettled promise. */
+  readonly #promised = new Set<readonly OwnCall[]>();
+  /** The calls that have inputs, for as long as one of those may be unfinished, or may have such an input itself. */
+  #consumers: OwnCall[] = [];
+  #pruneAt = MIN_PRUNE_LENGTH;
+  #lastSequence = 0;
+  #delayedCount = 0;
+
+  /** Begins a call, which shows that the caller has handled any earlier error. */
+  begin(actor?: string): OwnCall {
+    this.hasFailed = false;
+    if (this.#failed.size > 0) this.#failed.clear();
+    return new OwnCall(this, ++this.#lastSequence, actor);
+  }
+
+  addConsumer(call: OwnCall): void {
+    if (this.#consumers.push(call) < this.#pruneAt) return;
+    this.#consumers = this.#consumers.filter(consumer => {
+      consumer.inputs = consumer.inputs.filter(input => input.inputs.length > 0 || input.isPending);
+      return consumer.inputs.length > 0;
+    });
+    this.#pruneAt = Math.max(MIN_PRUNE_LENGTH, 2 * this.#consumers.length);
+  }
+
+  onFailure(calls: readonly OwnCall[]): void {
+    this.hasFailed = true;
+    for (const call of calls) this.#failed.add(call);
+  }
+
+  /**
+   * Returns the promise of a wait for `calls`. An error gets a turn of the event loop to itself, so that it reaches the end
+   * of its block before a value that arrived with it can lead to another call. Promises still settle in order.
+   */
+  deliver<T>(calls: readonly OwnCall[], wait: Promise<T>): Promise<T> {
+    this.#promised.add(calls);
+    return wait.then(
+      value => {
+        this.#promised.delete(calls);
+        return this.#delayedCount === 0 ? value : this.#ownTurn().then(() => value);
+      },
+      async error => {
+        await this.#ownTurn();
+        this.#promised.delete(calls);
+        this.onFailure(calls);
+        throw error;
+      },
+    );
+  }
+
+  async #ownTurn(): Promise<void> {
+    this.#delayedCount++;
+    await nextTurn();
+    this.#delayedCount--;
+  }
+
+  /**
+   * Returns the calls that disposal cancels, newest first, and each only once. They are those of the failed waits and the
+   * unsettled promises, and their inputs, except what is needed by a call that nothing waits for. With `actor`, returns only
+   * the calls of that actor.
+   */
+  takeAbandoned(actor?: string): OwnCall[] {
+    const abandoned = new Set([...this.#failed, ...[...this.#promised].flat()]);
+    const needed = new Set<OwnCall>();
+    for (const call of this.#consumers.toReversed()) {
+      const isAbandoned = abandoned.has(call) && !needed.has(call);
+      if (isAbandoned ? call.hasSucceeded : !call.isPending) continue;
+      for (const input of call.inputs) (isAbandoned ? abandoned : needed).add(input);
+    }
+    const calls = [...abandoned].filter(
+      call =>
+        call.waits === this && !call.isCancelled && !needed.has(call) && (actor === undefined || call.actor === actor),
+    );
+    for (const call of calls) call.isCancelled = true;
+    // Cancelling the oldest first would free its worker to start the next.
+    return calls.sort((a, b) => b.sequence - a.sequence);
+  }
+}
