@@ -6,9 +6,9 @@ import { evictUnreferenced } from "../cluster.ts";
 import { Scene, WORKER } from "../lineage-scene.ts";
 import { step } from "../lineage-tasks.ts";
 
-test.skipIf(withoutDirectory)(
-  "an argument that only lineage retains outlasts a restart of the server",
-  async () => {
+test.skipIf(withoutDirectory).each(["SIGTERM", "SIGKILL"] as const)(
+  "an argument that only lineage retains outlasts a restart of the server by %s",
+  async signal => {
     await using scene = new Scene();
     const [owner] = await scene.start(WORKER);
     const { store } = scene.pool;
@@ -20,7 +20,8 @@ test.skipIf(withoutDirectory)(
     await scene.untilIdle();
     store.free(freed);
     seed[Symbol.dispose]();
-    await owner!.stop();
+    owner!.server.child.kill(signal);
+    await owner!.server.child.exited;
     evictUnreferenced(owner!);
     await owner!.start();
     expect((await store.get(store.parse<Uint8Array>(text)))[0]).toBe(10);

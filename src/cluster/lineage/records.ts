@@ -54,7 +54,8 @@ export class Records implements CallObserver {
       maxRetainedBytes: capacity * RETAINED_SHARE,
       onDrop: recipe => this.journal.drop(recipe),
       onRelease: id => {
-        this.#retained.get(id)?.[Symbol.dispose]();
+        using ref = this.#retained.get(id);
+        if (ref !== undefined) node.exported.release(ref);
         this.#retained.delete(id);
       },
     });
@@ -74,11 +75,6 @@ export class Records implements CallObserver {
     this.#isStopped = true;
     this.#timer.cancel();
     this.journal.close();
-    // The refs end with this process. A copy needs no pin, because its home waits for the next server.
-    gateOf(this.#deps.store).run(store => {
-      const own = this.#retained.values().filter(ref => refsOf(store).originOf(ref)?.isHere);
-      this.#deps.node.exported.pinForNextServer([...own]);
-    });
   }
 
   // The call is copied now, because its argument list may be spilled or freed by the time it ends.
@@ -147,8 +143,10 @@ export class Records implements CallObserver {
     const ref = refsOf(store).tryHold(ObjectRef.parse(text));
     const info = ref && inspectorOf(store).objectInfo(ref);
     const isPlain = (info?.state === "sealed" || info?.state === "spilled") && info.references === 0;
-    if (isPlain && this.graph.retain(id, info.bytes)) this.#retained.set(id, ref!);
-    else ref?.[Symbol.dispose]();
+    if (!isPlain || !this.graph.retain(id, info.bytes)) return void ref?.[Symbol.dispose]();
+    this.#retained.set(id, ref!);
+    // The ref ends with this process. A copy needs no pin, because its home waits for the next server.
+    if (refsOf(store).originOf(ref!)?.isHere) this.#deps.node.exported.retain(ref!);
   }
 
   #update(): void {

@@ -39,6 +39,7 @@ export class ExportedObjects {
   readonly tracked: TrackedObjects<Exported>;
   /** Objects that a previous server pinned. They stay pinned until the peers have had time to report their refs. */
   readonly #inherited = new Set<Exported>();
+  readonly #retained = new Set<Exported>();
   /** Objects whose pins in the store may not match their interests yet. */
   readonly #unsynced = new Set<Exported>();
   readonly #restoring = new Set<string>();
@@ -59,7 +60,10 @@ export class ExportedObjects {
 
   /** Number of objects that peers need. */
   get needed(): number {
-    return this.#pinned;
+    const unshared = [...this.#retained].filter(
+      ({ isPinned, interests }) => isPinned && !interests.some(each => each.keeps),
+    );
+    return this.#pinned - unshared.length;
   }
 
   /** Returns the peers on whose behalf this object is pinned. */
@@ -125,9 +129,27 @@ export class ExportedObjects {
     });
   }
 
+  /** Pins a local object for lineage, until `release`. Unlike a ref, the pin passes to the next server, even after a kill. */
+  retain(ref: ObjectRef): void {
+    const key = refKey(ref);
+    const object = this.#objects.get(key) ?? this.#create(key, weakCopyOf(ref));
+    this.#retained.add(object);
+    this.#unsynced.add(object);
+    this.#syncPins();
+  }
+
+  release(ref: ObjectRef): void {
+    const object = this.#objects.get(refKey(ref));
+    if (object === undefined || !this.#retained.delete(object)) return;
+    this.#unsynced.add(object);
+    this.#syncPins();
+  }
+
   /** Takes over the pin that a previous server left on an object. */
   inherit(ref: ObjectRef): void {
-    const object = this.#create(refKey(ref), ref);
+    const key = refKey(ref);
+    if (this.#objects.has(key)) return void this.#inherited.add(this.#objects.get(key)!);
+    const object = this.#create(key, ref);
     object.isTracked = true;
     this.tracked.add(object);
     this.#setPinned(object, true);
@@ -203,7 +225,7 @@ export class ExportedObjects {
       const states = nodeAccessOf(store).states(unsealed.map(({ ref }) => ref));
       for (const [i, object] of unsealed.entries()) object.isSealed = states[i] === 0;
       for (const object of this.#unsynced) {
-        const isNeeded = this.#inherited.has(object) || isNeededByPeer(store, object);
+        const isNeeded = this.#inherited.has(object) || this.#retained.has(object) || isNeededByPeer(store, object);
         if (!object.isTracked || isNeeded !== object.isPinned) this.#pin(store, object, isNeeded);
         if (object.interests.length === 0 && !isNeeded) this.#remove(object);
         this.#unsynced.delete(object);
@@ -257,6 +279,7 @@ export class ExportedObjects {
     this.#objects.delete(object.key);
     this.#untrack(object);
     this.#inherited.delete(object);
+    this.#retained.delete(object);
     this.#unsynced.delete(object);
   }
 }
