@@ -4,6 +4,7 @@ import { root } from "../../scripts/paths.ts";
 import { connect } from "../../src/cluster/index.ts";
 import { MIN_INHERITED_PIN_MS } from "../../src/cluster/timeouts.ts";
 import { ObjectRef } from "../../src/index.ts";
+import { OWN_RELEASE } from "../../src/tasks/protocol/release.ts";
 import { prefixOf } from "../cluster/renewals.ts";
 import { type ServeProcess, TestFolder } from "../server/serve.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../support/directory.ts";
@@ -49,7 +50,7 @@ describe.skipIf(withoutDirectory || !LAST_RELEASE.runs)(`a cluster of release ${
     const inner = (await Bun.spawn(app.command("fill.js", a.path, b.path), { env }).stdout.text()).trim();
 
     await stop(oldA);
-    await expect(startNode(root, redis, a, "a")).rejects.toThrow(/node b at \S+ has release 0.8 or earlier/);
+    await expect(startNode(root, redis, a, "a")).rejects.toThrow(/node b at \S+ has release 0\.9\.0/);
     expect(await redis.command("KEYS", `${prefixOf("main")}*`)).toEqual([]);
     // The refused server has left the store to its release.
     await using againA = await startNode(last.path, redis, a, "a");
@@ -69,18 +70,15 @@ describe.skipIf(withoutDirectory || !LAST_RELEASE.runs)(`a cluster of release ${
     expect(newA.log + newB.log).not.toMatch(/misconfigured|died|failed/);
   }, 120_000);
 
-  test("that starts beside one of this release stays apart from it", async () => {
+  test("refuses to start beside a node of this release, which keeps working", async () => {
     await using redis = await startDirectory();
     using a = new TestFolder();
     using b = new TestFolder();
     await using current = await startNode(root, redis, a, "a");
-    await using old = await startNode(last.path, redis, b, "b");
+    await expect(startNode(last.path, redis, b, "b")).rejects.toThrow(`has release ${OWN_RELEASE.release}`);
     using onA = await connect("main", { directory: a.path });
     await onA.store.putAsync(1, { name: "one", pin: "name", anywhere: true });
-    for (const server of [current, old]) await untilJoined(server);
-    const statuses = [current, old].map(async server => (await server.fetch("/v1/cluster/names/one")).status);
-    expect(await Promise.all(statuses)).toEqual([200, 404]);
-    await stop(old);
+    await untilJoined(current);
     expect(await onA.get<number>("one", { anywhere: true })).toBe(1);
   }, 120_000);
 });

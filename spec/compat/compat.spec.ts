@@ -12,7 +12,6 @@ import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { Child, startProcess } from "../store/process.ts";
 import { CACHE, contents } from "./contents.ts";
 import { type Facts, FIRST_RELEASE, RELEASES } from "./releases.ts";
-import { restoreSpill } from "./spill.ts";
 
 cleanUpAfterEach();
 
@@ -65,9 +64,7 @@ function typesOf(message: Uint8Array): number[] {
 
 describe.each(RELEASES.map(release => [release.name, release] as const))("stores of %s", (_, release) => {
   test("a closed store opens with all of its objects, including those on disk", async () => {
-    using _spill = await restoreSpill(release);
-    release.restoreStore(directory, "closed");
-    const store = freshStore({ capacity: undefined }, "closed");
+    const store = freshStore({ capacity: undefined }, release.restoreWithSpill(directory, "closed"));
     const { refs, freed } = release.readJson<Facts>("closed");
     expect(store.stats()).toMatchObject({ capacity: 1 << 20, maxObjects: 64, quarantinedTotal: 0, objects: 9 });
     for (const [name, value] of Object.entries(contents())) {
@@ -84,14 +81,27 @@ describe.each(RELEASES.map(release => [release.name, release] as const))("stores
   });
 
   test("a store opened with checksums computes them for new and restored objects", async () => {
-    using _spill = await restoreSpill(release);
-    release.restoreStore(directory, "closed");
-    const store = freshStore({ capacity: undefined, checksum: true }, "closed");
+    const store = freshStore({ capacity: undefined, checksum: true }, release.restoreWithSpill(directory, "closed"));
     expect(store.internals.maintenance.checkPayloads(false).verified).toBe(0);
     for (const [name, value] of Object.entries(contents())) expect(await store.get(name)).toEqual(value);
     store.put(new Uint8Array(100_000), { name: "new", pin: "name" });
     store.check({ payloads: true });
     expect(store.internals.maintenance.checkPayloads(false).verified).toBeGreaterThan(1);
+  });
+
+  test("a store that is restored keeps its spill files when a process closes the destroyed original", async () => {
+    const original = freshStore({ capacity: undefined }, release.restoreWithSpill(directory, "closed"));
+    const { refs } = release.readJson<Facts>("closed");
+    for (const name of Object.keys(contents())) {
+      await original.get(name);
+      original.unpin(original.parse(refs[name]!));
+    }
+    original.put(new Uint8Array(100_000), { name: "new" });
+    Store.destroy(original.name, { directory });
+    release.restoreWithSpill(directory, "closed", original.name);
+    original.close();
+    const store = freshStore({ capacity: undefined }, original.name);
+    for (const [name, value] of Object.entries(contents())) expect(await store.get(name)).toEqual(value);
   });
 
   test("a store whose process was killed opens without that process's references and drafts", async () => {

@@ -13,7 +13,6 @@ import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { putFiller } from "../support/filler.ts";
 import { APP_LIMITER } from "./contents.ts";
 import { type AppFacts, LATER_RELEASES } from "./releases.ts";
-import { restoreSpill } from "./spill.ts";
 
 // An application of each release is killed, and this version continues its work.
 
@@ -22,7 +21,7 @@ cleanUpAfterEach();
 const sum = (values: Float64Array) => values.reduce((a, b) => a + b);
 
 describe.each(LATER_RELEASES.map(release => [release.name, release] as const))("after %s", (_, release) => {
-  const { ref, logged, uptimeMs } = release.readJson<AppFacts>("app");
+  const { ref, logged = [], uptimeMs } = release.readJson<AppFacts>("app");
   const restore = (name: string) => {
     release.restoreStore(directory, name);
     return freshStore({ capacity: undefined }, name);
@@ -47,31 +46,40 @@ describe.each(LATER_RELEASES.map(release => [release.name, release] as const))("
     expect([limiter.take("key", 2).ok, limiter.take("key", 1).ok]).toEqual([false, true]);
   });
 
-  test("the refs that it wrote as JSON are readable, and don't fill the store", async () => {
-    const store = restore("app");
-    expect(sum(await store.get(store.parse(logged[0]!)))).toBe(12_000);
-    expect(store.peek(store.put(new Uint8Array(2_000_000)))!.length).toBe(2_000_000);
-    store.check();
-  });
+  if (release.isAtLeast("0.9")) {
+    test("what it named stays in a full store", () => {
+      const store = restore("app");
+      for (let i = 0; i < 20; i++) putFiller(store, new Uint8Array(500_000));
+      expect([store.peek("named"), sum(store.peek("a")!)]).toEqual(["kept by its name", 20_000]);
+      store.check();
+    });
+  } else {
+    test("the refs that it wrote as JSON are readable, and don't fill the store", async () => {
+      const store = restore("app");
+      expect(sum(await store.get(store.parse(logged[0]!)))).toBe(12_000);
+      expect(store.peek(store.put(new Uint8Array(2_000_000)))!.length).toBe(2_000_000);
+      store.check();
+    });
 
-  test("its objects keep their pins, and the unnamed ones leave the names intact when they go", () => {
-    const store = restore("app");
-    const pins = new Map([...store.objects()].map(({ ref, pins }) => [ref, pins]));
-    expect([ref, ...logged].map(text => pins.get(String(ObjectRef.parse(text))))).toEqual(Array(31).fill(1));
-    for (const [i, text] of logged.entries()) {
-      expect(store.free(text)).toBe(true);
-      store.put(i, { name: `new/${i}` })[Symbol.dispose]();
-    }
-    for (let i = 0; i < 20; i++) putFiller(store, new Uint8Array(500_000));
-    expect(logged.map((_, i) => store.peek(`new/${i}`))).toEqual([...logged.keys()]);
-    expect(sum(store.peek("a")!)).toBe(20_000);
-    store.check();
-  });
+    test("its objects keep their pins, and the unnamed ones leave the names intact when they go", () => {
+      const store = restore("app");
+      const pins = new Map([...store.objects()].map(({ ref, pins }) => [ref, pins]));
+      expect([ref, ...logged].map(text => pins.get(String(ObjectRef.parse(text))))).toEqual(Array(31).fill(1));
+      for (const [i, text] of logged.entries()) {
+        expect(store.free(text)).toBe(true);
+        store.put(i, { name: `new/${i}` })[Symbol.dispose]();
+      }
+      for (let i = 0; i < 20; i++) putFiller(store, new Uint8Array(500_000));
+      expect(logged.map((_, i) => store.peek(`new/${i}`))).toEqual([...logged.keys()]);
+      expect(sum(store.peek("a")!)).toBe(20_000);
+      store.check();
+    });
+  }
 
   if (!release.isAtLeast("0.4")) return;
 
   test("the snapshot that it loaded is not loaded again, and is replaced if its marks prove that the load was complete", async () => {
-    using _files = await restoreSpill(release);
+    await using _file = await release.reserveLoadedFile();
     const file = release.loadedFile;
     writeFileSync(file, release.read("loaded.save"));
     const store = restore("loaded");

@@ -52,7 +52,8 @@ await fillers[name]!();
 function fillClosed(): void {
   using store = Store.open(name, { ...small, spill: { directories: release.spill, fileBytes: "1MiB" } });
   const refs: Record<string, string> = {};
-  for (const [key, value] of Object.entries(contents())) refs[key] = store.put(value, { name: key }).export();
+  for (const [key, value] of Object.entries(contents()))
+    refs[key] = store.put(value, { name: key, pin: false }).export();
   printFacts(store, refs);
 }
 
@@ -72,10 +73,10 @@ async function fillKilled(): Promise<void> {
 }
 
 function putKilledObjects(store: Store): Record<string, string> {
-  for (let i = 0; i < CACHE.length; i++) store.put(new Uint8Array(20_000).fill(i), { name: `cache/${i}` });
+  for (let i = 0; i < CACHE.length; i++) store.put(new Uint8Array(20_000).fill(i), { name: `cache/${i}`, pin: false });
   const inner = store.put("inner");
   return {
-    outer: store.put({ inner, again: [inner] }, { name: "outer" }).export(),
+    outer: store.put({ inner, again: [inner] }, { name: "outer", pin: false }).export(),
     inner: String(inner),
     twice: store.put("twice", { name: "twice", pin: true }).export(),
   };
@@ -205,7 +206,10 @@ async function fillNode(): Promise<void> {
   const add = task(meta, "add", (bytes: Uint8Array, n: number) => new Uint8Array(100_000).fill(bytes[0]! + n), options);
   await using pool = await Pool.connect(name, { directory, code: true });
   const input = pool.store.put(Uint8Array.of(1));
-  pool.store.put([add.submit(add.submit(input, 10), 100)], { name: "results", pin: true });
+  const first = add.submit(input, 10);
+  // In 0.9, the arguments and the code that only lineage retains end with a killed server.
+  for (const { ref } of [...pool.store.objects()]) if (!String(first).startsWith(ref.slice(0, 40))) pool.store.pin(ref);
+  pool.store.put([add.submit(first, 100)], { name: "results", pin: true });
   add.submit(input, 0);
   while (pool.progress().done < 3) await Bun.sleep(10);
 }
@@ -400,8 +404,9 @@ async function fillApp(): Promise<void> {
   const { Channel } = (await load("channel")) as typeof import("../../src/channel/index.ts");
   const { Counter, Lock, RateLimiter } = (await load("sync")) as typeof import("../../src/sync/index.ts");
   const store = Store.open(name, { capacity: "4MiB", maxObjects: 512, directory });
-  const ref = store.put(new Float64Array(10_000).fill(2), { name: "a" }).export();
-  const logged = Array.from({ length: 30 }, () => store.put(new Float64Array(12_000).fill(1)).toJSON());
+  const ref = store.put(new Float64Array(10_000).fill(2), { name: "a", pin: false }).export();
+  // Its own pin, the default of a name, must outlast the upgrade.
+  store.put("kept by its name", { name: "named" });
 
   // See fillCache.
   Object.getPrototypeOf(store.internals.cachedObjects()).clock = () => performance.now();
@@ -411,7 +416,7 @@ async function fillApp(): Promise<void> {
   await jobs.end();
   new Counter(store, "hits").add(2);
   const { ok } = new RateLimiter(store, "api", APP_LIMITER).take("key", 2);
-  await Bun.write(Bun.stdout, JSON.stringify({ ref, logged, uptimeMs: Math.ceil(1000 * uptime()) } satisfies AppFacts));
+  await Bun.write(Bun.stdout, JSON.stringify({ ref, uptimeMs: Math.ceil(1000 * uptime()) } satisfies AppFacts));
   if (ok && Lock.tryAcquire(store, "lock")) process.kill(process.pid, "SIGKILL");
 }
 

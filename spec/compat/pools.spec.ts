@@ -24,7 +24,8 @@ const PROGRAMS = {
 };
 
 const WORKERS = ["--capacity", "16MiB", "--workers", "1"];
-const MISMATCH = `(sharing number 0), which cannot work with release ${OWN_RELEASE.release}`;
+const MISMATCH = `has release ${LAST_RELEASE.name}.0 (sharing number ${LAST_RELEASE.sharing}), which cannot work with release ${OWN_RELEASE.release}`;
+const REVERSE_MISMATCH = `has release ${OWN_RELEASE.release} (sharing number ${OWN_RELEASE.sharing}), which cannot work with release ${LAST_RELEASE.name}.0`;
 
 async function linesOf(app: App, directory: string): Promise<string[]> {
   const child = Bun.spawn(app.command("app.js", directory), { env, stderr: "inherit" });
@@ -43,9 +44,8 @@ describe.skipIf(!LAST_RELEASE.runs)(`release ${LAST_RELEASE.name}`, () => {
       await using _server = await serve(ofServer, stores.path, WORKERS);
       const [line] = await linesOf(app, stores.path);
       expect(line).toStartWith("ERR_PLASMID_VERSION");
-      expect(line).toContain(
-        `${role === "client" ? "the client" : "serve.sock"} has release 0.8 or earlier ${MISMATCH}`,
-      );
+      expect(line).toMatch(/the client, process \d+, has release/);
+      expect(line).toContain(role === "client" ? MISMATCH : REVERSE_MISMATCH);
     },
     60_000,
   );
@@ -57,7 +57,7 @@ describe.skipIf(!LAST_RELEASE.runs)(`release ${LAST_RELEASE.name}`, () => {
       using stores = new TestFolder();
       using app = createApp(isServer ? root : last.path, PROGRAMS);
       const started = serve(isServer ? last.path : root, stores.path, [...WORKERS, "--modules", app.path]);
-      const detail = isServer ? "uses task protocol 2" : `has release 0.8.0 ${MISMATCH}`;
+      const detail = isServer ? REVERSE_MISMATCH : MISMATCH;
       await expect(started).rejects.toThrow(detail);
       expect(Store.list({ directory: stores.path })).toEqual([]);
     },
@@ -87,7 +87,7 @@ describe.skipIf(!LAST_RELEASE.runs)(`release ${LAST_RELEASE.name}`, () => {
     expect(lines).toEqual([expect.any(String), expect.any(String)]);
     for (const line of lines) {
       expect(line).toStartWith("ERR_PLASMID_VERSION");
-      expect(line).toContain(`${bundle} has release 0.8 or earlier ${MISMATCH}`);
+      expect(line).toContain(`${bundle} ${MISMATCH}`);
     }
   }, 60_000);
 });

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 
@@ -13,8 +13,8 @@ export interface Facts {
 export interface AppFacts {
   /** The exported ref of the object `a`. */
   readonly ref: string;
-  /** Refs that were only written as JSON. Their objects nearly fill the store. */
-  readonly logged: string[];
+  /** Refs that were only written as JSON. Their objects nearly fill the store. Since 0.9, JSON pins nothing. */
+  readonly logged?: string[];
   /** The time of the limiter's uses, which counts from boot. */
   readonly uptimeMs: number;
 }
@@ -23,6 +23,7 @@ interface ReleaseOptions {
   readonly commit: string;
   readonly layout: number;
   readonly messageFormat: number;
+  readonly sharing?: number;
   /** The name under which its programs import the package. */
   readonly packageName?: string;
   /** The directory of its fixtures, relative to this file. */
@@ -38,6 +39,7 @@ export class Release {
   readonly layout: number;
   /** The newest message format that it reads. */
   readonly messageFormat: number;
+  readonly sharing: number;
   readonly packageName: string;
   readonly fixtures: string;
   /** The directory of the recorded spill files: a store finds them by their absolute path. */
@@ -48,12 +50,13 @@ export class Release {
     this.commit = commit;
     this.layout = layout;
     this.messageFormat = messageFormat;
+    this.sharing = options.sharing ?? 0;
     this.packageName = options.packageName ?? "plasmid-store";
     this.fixtures = join(import.meta.dir, options.fixtures ?? `released/${commit}`);
     this.spill = options.spill ?? `/tmp/plasmid-released-${commit}/spill`;
   }
 
-  /** The path from which the store `loaded` was loaded. It belongs to whoever holds `restoreSpill`. */
+  /** The path from which the store `loaded` was loaded. It belongs to whoever holds `reserveLoadedFile`. */
   get loadedFile(): string {
     return join(dirname(this.spill), "loaded.save");
   }
@@ -95,31 +98,45 @@ export class Release {
     return { entry: join(directory, "src", "index.ts"), library };
   }
 
-  /** Copies a recorded store into `directory`, as from a backup. Returns its file. */
-  restoreStore(directory: string, name: string): string {
-    const file = join(directory, `${encodeURIComponent(name)}.plasmid`);
+  /** Copies a recorded store into `directory`, as from a backup, under the name `as`. Returns its file. */
+  restoreStore(directory: string, name: string, as: string = name): string {
+    const file = join(directory, `${encodeURIComponent(as)}.plasmid`);
     writeFile(file, this.read(`${fixtureOf(name)}.plasmid`));
     return file;
   }
 
-  /** Restores the recorded spill files until the end of the block. Only one process at a time can have them. */
-  async restoreSpill(): Promise<Disposable> {
-    const parent = dirname(this.spill);
-    for (let tries = 0; ; tries++) {
-      try {
-        mkdirSync(parent, { mode: 0o700 });
-        break;
-      } catch (error) {
-        if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
-        // A test needs them for a few seconds: one that takes longer was killed.
-        if (tries > 600) rmSync(parent, { recursive: true, force: true });
-        await Bun.sleep(50);
-      }
-    }
+  /**
+   * Copies a recorded store and its spill files under a new name, which it returns. The path of a spill file contains
+   * the store's name, so no two copies share one. Destroying the store removes them.
+   */
+  restoreWithSpill(directory: string, name: string, as = `${name}-${crypto.randomUUID().slice(0, 8)}`): string {
+    this.restoreStore(directory, name, as);
     for (const [path, bytes] of Object.entries(this.readJson<Record<string, string>>("spill"))) {
-      writeFile(join(this.spill, path), Uint8Array.fromBase64(bytes));
+      if (path.startsWith(`${name}.`))
+        writeFile(join(this.spill, as + path.slice(name.length)), Uint8Array.fromBase64(bytes));
     }
-    return { [Symbol.dispose]: () => rmSync(parent, { recursive: true, force: true }) };
+    return as;
+  }
+
+  /** Reserves `loadedFile` and its directory until the end of the block. Only one process at a time can have them. */
+  async reserveLoadedFile(): Promise<AsyncDisposable> {
+    const parent = dirname(this.loadedFile);
+    mkdirSync(parent, { recursive: true, mode: 0o700 });
+    // The lock ends with the standard input of `cat`, and so also if this process is killed.
+    const holder = Bun.spawn(["flock", parent, "sh", "-c", "echo && cat"], { stdin: "pipe" });
+    await holder.stdout.getReader().read();
+    const clear = (): void => {
+      for (const entry of readdirSync(parent, { withFileTypes: true }))
+        if (entry.isFile()) rmSync(join(parent, entry.name));
+    };
+    clear();
+    return {
+      async [Symbol.asyncDispose](): Promise<void> {
+        clear();
+        await holder.stdin.end();
+        await holder.exited;
+      },
+    };
   }
 }
 
@@ -142,13 +159,14 @@ export const LATER_RELEASES: readonly Release[] = [
   new Release("0.6", { commit: "a25fa322", layout: 7, messageFormat: 3 }),
   new Release("0.7", { commit: "9360dcea", layout: 7, messageFormat: 3 }),
   new Release("0.8", { commit: "d1599e1c", layout: 7, messageFormat: 3 }),
+  new Release("0.9", { commit: "552c3ec2", layout: 7, messageFormat: 3, sharing: 1 }),
 ];
 
 export const RELEASES: readonly Release[] = [FIRST_RELEASE, ...LATER_RELEASES];
 
 /**
  * Its code is recorded too, to test that it and this version refuse each other's stores. So is that of 0.1 and 0.2,
- * whose layouts are converted. The other releases have only data.
+ * whose layouts are converted, and of 0.8, which knows no sharing numbers. The other releases have only data.
  */
 export const LAST_RELEASE: Release = RELEASES.at(-1)!;
 

@@ -13,7 +13,7 @@ import { Child, startProcess } from "../store/process.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { installForTests } from "./installed.ts";
 import { env } from "./live.ts";
-import { releaseOf } from "./releases.ts";
+import { LAST_RELEASE, releaseOf } from "./releases.ts";
 
 // Releases with different sharing numbers never have a store open together.
 
@@ -23,7 +23,8 @@ afterEach(() => {
 });
 precompileProgram();
 
-const release = releaseOf("0.8");
+/** 0.8 knows no sharing numbers, and is kept out by other means. */
+const OTHERS = [releaseOf("0.8"), LAST_RELEASE].filter(release => release.runs);
 const fileOf = (name: string) => join(directory, `${encodeURIComponent(name)}.plasmid`);
 const open = (name: string) => freshStore({ capacity: undefined }, name);
 const OWN = `This process runs ${version}`;
@@ -62,7 +63,8 @@ const LOOKS = [
   "cp a --store app --to other",
 ];
 
-describe.skipIf(!release.runs)("beside release 0.8", () => {
+describe.each(OTHERS.map(release => [release.name, release] as const))("beside release %s", (_, release) => {
+  const described = release.sharing === 0 ? "0.8 or earlier" : `${release.name}.0`;
   const installed = installForTests(release);
   const library = () => join(installed.path, "build", "release", "libplasmid.so");
 
@@ -101,7 +103,7 @@ describe.skipIf(!release.runs)("beside release 0.8", () => {
 
   test("a store that it has open is refused, and taken over once it has been killed", async () => {
     const old = await startApp();
-    const message = `is open in process ${old.pid}, which runs plasmid-store 0.8 or earlier. ${OWN}`;
+    const message = `is open in process ${old.pid}, which runs plasmid-store ${described}. ${OWN}`;
     expect(() => open("app")).toThrow(VersionError);
     expect(() => open("app")).toThrow(message);
     expect(() => open("app")).toThrow("stop all its processes");
@@ -114,22 +116,23 @@ describe.skipIf(!release.runs)("beside release 0.8", () => {
     store.check();
   });
 
-  test("the large unnamed objects that it has marked in `name_hash` stay readable, and make room for names", async () => {
-    const old = await startApp();
-    await old.evaluate("void (globalThis.held = [1, 2, 3, 4].map(i => store.put(new Uint8Array(300_000).fill(i))))");
-    // Only a container holds the first one. Any string of a ref would have cleared its mark.
-    await old.evaluate(`void store.put([held[0]], { name: "box", pin: "name" })`);
-    await old.kill();
-    const store = open("app");
-    store.check();
-    const marked = [...store.objects()].filter(({ ref }) => /^plasmid:[\da-f]{24}5a7e/.test(ref));
-    expect(marked.map(({ ref }) => store.lease<Uint8Array>(ref).use(bytes => bytes[0])).sort()).toEqual([1, 2, 3, 4]);
-    for (let i = 0; i < 5; i++) store.put(new Uint8Array(300_000).fill(i), { name: `new/${i}` })[Symbol.dispose]();
-    for (let i = 0; i < 5; i++) expect(store.lease<Uint8Array>(`new/${i}`).use(bytes => bytes[0])).toBe(i);
-    const [contained] = store.peek<ObjectRef<Uint8Array>[]>("box")!;
-    expect([store.peek("a"), store.peek(contained!)![0], store.stats().quarantinedTotal]).toEqual(["old", 1, 0]);
-    store.check();
-  });
+  if (release.sharing === 0)
+    test("the large unnamed objects that it has marked in `name_hash` stay readable, and make room for names", async () => {
+      const old = await startApp();
+      await old.evaluate("void (globalThis.held = [1, 2, 3, 4].map(i => store.put(new Uint8Array(300_000).fill(i))))");
+      // Only a container holds the first one. Any string of a ref would have cleared its mark.
+      await old.evaluate(`void store.put([held[0]], { name: "box", pin: "name" })`);
+      await old.kill();
+      const store = open("app");
+      store.check();
+      const marked = [...store.objects()].filter(({ ref }) => /^plasmid:[\da-f]{24}5a7e/.test(ref));
+      expect(marked.map(({ ref }) => store.lease<Uint8Array>(ref).use(bytes => bytes[0])).sort()).toEqual([1, 2, 3, 4]);
+      for (let i = 0; i < 5; i++) store.put(new Uint8Array(300_000).fill(i), { name: `new/${i}` })[Symbol.dispose]();
+      for (let i = 0; i < 5; i++) expect(store.lease<Uint8Array>(`new/${i}`).use(bytes => bytes[0])).toBe(i);
+      const [contained] = store.peek<ObjectRef<Uint8Array>[]>("box")!;
+      expect([store.peek("a"), store.peek(contained!)![0], store.stats().quarantinedTotal]).toEqual(["old", 1, 0]);
+      store.check();
+    });
 
   test("it refuses a store of this release, and its sweep spares one that is in use", async () => {
     using spill = temporaryFolder("spill");
@@ -159,7 +162,7 @@ describe.skipIf(!release.runs)("beside release 0.8", () => {
         await old.evaluate(`void store.put(new Uint8Array(400_000).fill(${i}), { name: "${i}", pin: true })`),
       ).toBe(null);
     await old.kill();
-    expect(readAt("app", LAYOUT).readUInt32LE()).toBe(layout);
+    expect(readAt("app", LAYOUT).readUInt32LE()).toBe(layout + (release.sharing << 16));
     const store = open("app");
     for (let i = 0; i < count; i++) expect(store.lease<Uint8Array>(`${i}`).use(bytes => bytes.at(-1))).toBe(i);
     expect([readAt("app", LAYOUT).readUInt16LE(), sharingOf("app")]).toEqual([layout, protocol.sharing]);
@@ -173,7 +176,7 @@ describe.skipIf(!release.runs)("beside release 0.8", () => {
     freshStore({ capacity: "1MiB" }, "other");
     using folder = temporaryFolder("save");
     const before = readFileSync(fileOf("app"));
-    const message = `belongs to plasmid-store 0.8 or earlier. ${OWN}`;
+    const message = `belongs to plasmid-store ${described}. ${OWN}`;
     expect(() => Store.open("app", { directory, convert: false })).toThrow(message);
     for (const line of [...LOOKS, `save app ${join(folder.path, "app.save")}`]) {
       const { code, out, err } = await run(line.split(" "));
@@ -266,8 +269,8 @@ describe.skipIf(!release.runs)("beside release 0.8", () => {
     release.restoreStore(directory, "cache/app");
     await using server = await ServeProcess.start(directory, []);
     const { caches } = (await (await server.fetch("/v1/caches")).json()) as { caches: unknown[] };
-    expect(caches).toMatchObject([{ name: "app", error: expect.stringContaining("0.8 or earlier") }]);
-    expect([sharingOf("main"), sharingOf("cache/app")]).toEqual([protocol.sharing, 0]);
+    expect(caches).toMatchObject([{ name: "app", error: expect.stringContaining(described) }]);
+    expect([sharingOf("main"), sharingOf("cache/app")]).toEqual([protocol.sharing, release.sharing]);
   }, 60_000);
 
   test("its core is refused as PLASMID_LIBRARY", async () => {
@@ -282,7 +285,7 @@ describe.skipIf(!release.runs)("beside release 0.8", () => {
     const old = await startApp();
     const { stderr } = await endPython("Store.open(name)", "app");
     expect(stderr).toContain("VersionError");
-    expect(stderr).toContain(`process ${old.pid}, which runs plasmid-store 0.8 or earlier. ${OWN}`);
+    expect(stderr).toContain(`process ${old.pid}, which runs plasmid-store ${described}. ${OWN}`);
     await old.kill();
     expect(await runPython(`say(Store.open(name).get("a"))`, "app")).toBe("old");
   });
@@ -291,7 +294,7 @@ describe.skipIf(!release.runs)("beside release 0.8", () => {
     const variables = { ...env, PYTHONPATH: join(root, "python"), PLASMID_LIBRARY: library() };
     const { stderr } = Bun.spawnSync([python!, "-c", "import plasmid_store"], { env: variables });
     expect(stderr.toString()).toContain(
-      `VersionError: The library ${library()} belongs to plasmid-store 0.8 or earlier, but this Python package is ${version}`,
+      `VersionError: The library ${library()} belongs to plasmid-store ${described}, but this Python package is ${version}`,
     );
   });
 });

@@ -37,7 +37,6 @@ import {
 import { clusterFlags, serve } from "./live.ts";
 import { fixtureOf, LATER_RELEASES } from "./releases.ts";
 import { Currency, format, Money, PaymentError } from "./shop/src/money.ts";
-import { restoreSpill } from "./spill.ts";
 
 // The caches, channels, counters, limiters, tensors, tables, collections, saved stores and lineage that fill.ts and make.ts recorded.
 
@@ -504,9 +503,8 @@ describe.each(LATER_RELEASES.map(release => [release.name, release] as const))("
     store.check();
   }
 
-  test("results that overflowed are read from their files", async () => {
-    using _files = await restoreSpill(release);
-    expectOverflowedResults(restore("overflow"));
+  test("results that overflowed are read from their files", () => {
+    expectOverflowedResults(freshStore({ capacity: undefined }, release.restoreWithSpill(directory, "overflow")));
   }, 60_000);
 
   test("results that overflowed are loaded from a snapshot", async () => {

@@ -194,6 +194,9 @@ static int32_t sweep_batch(pm_client *client, uint32_t *from, uint32_t hidden) {
 int32_t pm_file_table_remove_dead(pm_client *client) {
 	int32_t sum = 0;
 	uint32_t hidden = 0;
+	/* The files went with the store. Any that have their paths now were restored from a backup, and belong to that. */
+	if (pm_load(&client->super->destroyed) == PM_DESTROYED)
+		return 0;
 	PM_FOR_EACH_DIRECTORY (client, i)
 		hidden |= (uint32_t)pm_identity_is_hidden(client, i) << i;
 	for (uint32_t from = 1; from < PM_SPILL_FILES;) {
