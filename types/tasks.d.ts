@@ -320,12 +320,20 @@ export interface ContextPropagator<T = unknown> {
   restore(captured: T, run: () => Promise<void>, task: TaskContext): unknown;
 }
 
+/** Options of `mapIterable`. */
+export interface MapIterableOptions<Refs extends boolean = boolean> extends MapOptions {
+  /** With false, yields the results as they finish. Default: true, which is the order of the items. */
+  ordered?: boolean;
+  /** Yields a ref to each result instead of its value. Each item then has a call of its own. Default: false. */
+  refs?: Refs;
+}
+
 /** Options of `map`. */
 export interface MapOptions {
-  /** Items per task. A task reads its items as one value, so they share the objects they have in common. Default: 1. */
+  /** Items per call. A call reads its items as one value, so they share the objects they have in common. Default: 1. */
   chunk?: number;
   /**
-   * Cancels the whole `map` after this many milliseconds, or after a time like `"1m"`. For each task, use `task.with`.
+   * Cancels the whole `map` after this many milliseconds, or after a time like `"1m"`. For each call, use `with`.
    * Default: no timeout.
    */
   timeout?: Duration;
@@ -472,28 +480,38 @@ export declare abstract class PoolClient {
    */
   asCompleted<T>(refs: Iterable<ObjectRef<T>>, options?: WaitOptions): AsyncGenerator<ObjectRef<T>, void>;
   /**
-   * Runs a task on each item and returns the results in order. Items are consumed as workers become free, so an endless
-   * source does not fill the store. Items that are refs are resolved. A failure cancels the remaining tasks. The options
-   * of `task.with` apply to each chunk. The option `args` has further arguments, which follow the item in each call. They
-   * are stored once, and read once per chunk.
+   * Runs a task, or a method of an actor or a group, on each item and returns the results in order. Items are consumed as
+   * workers become free, so an endless source does not fill the store. Items that are refs are resolved. A failure cancels
+   * the remaining calls. The options of `with` apply to each chunk. The option `args` has further arguments, which follow
+   * the item in each call. They are stored once, and read for each item.
    *
    * An iterator's items are captured as they are yielded. Those of an array, Set or Map are captured at the call, up to
    * 32 MiB of waiting items. If one beyond that has changed before its turn, the call rejects with InvalidArgumentError.
    *
-   * @throws (rejects) the first error of any item; TaskCancelledError after `timeout` or `signal`; InvalidArgumentError.
+   * @throws (rejects) the first error of any item, with its `index`; TaskCancelledError after `timeout` or `signal`;
+   * InvalidArgumentError.
    * @example `const doubled = await pool.map(double, [1, 2, 3], { chunk: 2 });`
    */
   map<T, R, A extends unknown[] = [], Given = undefined>(
-    this: NoGenerator<R, "pool.map cannot run a generator: call task.submit(item) for each item, or return an array"> &
-      IfSome<[Given, A], [undefined, [unknown, ...unknown[]]], "pass the other arguments as { args: [...] }", unknown>,
-    task: Task<[T, ...A], R> | BoundTask<[T, ...A], R>,
-    items: NoInfer<Iterable<Submitted<[T]>[0]> | AsyncIterable<Submitted<[T]>[0]>>,
-    options?: MapOptions & {
-      args?: NoInfer<Readonly<Submitted<A>>>;
-    } & {
-      args?: Given;
-    },
+    this: MapCheck<R, A, Given>,
+    task: Mapper<T, A, R>,
+    items: NoInfer<MapItems<T>>,
+    options?: MapOptions & MapArguments<A, Given>,
   ): Promise<Awaited<R>[]>;
+  /**
+   * Like `map`, but yields the results. It starts with the loop, captures each item when its turn comes, and stays only a
+   * bounded number of items and bytes ahead of the loop. Leaving the loop closes the source and cancels the running calls,
+   * and so does the first failure. With `refs: true` it can be the source of another map, which then releases each ref.
+   *
+   * @throws InvalidArgumentError; in the loop, the errors of `map`.
+   * @example `for await (const doubled of pool.mapIterable(double, [1, 2, 3], { ordered: false })) console.log(doubled);`
+   */
+  mapIterable<T, R, A extends unknown[] = [], Given = undefined, Refs extends boolean = false>(
+    this: MapCheck<R, A, Given>,
+    task: Mapper<T, A, R>,
+    items: NoInfer<MapItems<T>>,
+    options?: MapIterableOptions<Refs> & MapArguments<A, Given>,
+  ): AsyncGenerator<Refs extends true ? ObjectRef<Awaited<R>> : Awaited<R>, void>;
 }
 
 /** Options of `Pool.open`: those of `Store.open`, plus the worker settings. */
@@ -939,6 +957,8 @@ declare abstract class CallError extends PlasmidError implements TaskPlace {
   readonly task: string;
   readonly pid: number;
   readonly node?: string | undefined;
+  /** From a map, the position of the item among all items. If a whole chunk has failed, that of its first item. */
+  readonly index?: number;
   constructor(code: string, what: string, { task, pid, node }: TaskPlace, options?: ErrorOptions);
 }
 
@@ -987,6 +1007,27 @@ declare class LinkedPool extends PoolClient {
    */
   get workers(): number;
 }
+
+/** The option `args`. `Given` records whether it was passed. */
+type MapArguments<A extends unknown[], Given> = {
+  args?: NoInfer<Readonly<Submitted<A>>>;
+} & {
+  args?: Given;
+};
+
+/** The type of `this` for a map, which turns a mistake into advice. */
+type MapCheck<R, A, Given> = NoGenerator<
+  R,
+  "pool.map cannot run a generator: call task.submit(item) for each item, or return an array"
+> &
+  IfSome<[Given, A], [undefined, [unknown, ...unknown[]]], "pass the other arguments as { args: [...] }", unknown>;
+
+/** The items of a map, each as a value or a ref. */
+type MapItems<T> = Iterable<Submitted<[T]>[0]> | AsyncIterable<Submitted<[T]>[0]>;
+
+/** What `map` and `mapIterable` call for each item: a task, or a method of an actor or a group. */
+type Mapper<T, A extends unknown[], R> =
+  Task<[T, ...A], R> | BoundTask<[T, ...A], R> | ((item: OrRef<T>, ...args: A) => ObjectRef<R> | Promise<R>);
 
 /** The longest tuple that `Repeat` builds, to stay within TypeScript's recursion limit. */
 type MaxTupleLength = 500;

@@ -18,7 +18,7 @@ export type { ActorCallOptions } from "./client/actor-call.ts";
 export { type ActorCalls, type ActorProxy, actorProxy, type BoundActor } from "./client/actor-proxy.ts";
 export { PoolClient } from "./client/client.ts";
 export { type TaskContext, taskContext } from "./client/context.ts";
-export type { MapOptions } from "./client/map.ts";
+export type { MapIterableOptions, MapOptions } from "./client/map.ts";
 export type { Progress } from "./client/progress.ts";
 export { type ContextPropagator, propagateContext } from "./client/propagation.ts";
 export type { CloseOptions } from "./client/shutdown.ts";

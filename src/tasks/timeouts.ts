@@ -144,8 +144,14 @@ export const MAX_RETRY_DELAY_MS = 10_000;
 /** How soon a worker notices that its running tasks are waiting for the store, so that another can start. */
 export const IDLE_TASK_POLL_MS = 1;
 
-/** How often `map` checks its tasks for failures while it waits for its next item. */
-export const MAP_POLL_MS = 10;
+/** How often a map that yields refs checks its calls in a cluster. */
+export const MAP_POLL_MS = { initial: 1, max: 50 };
+
+/** How long `mapIterable` waits for its source to fill a chunk. */
+export const MAP_CHUNK_FILL_MS = 10;
+
+/** How long a map that stops waits for a source that is busy with its next item. */
+export const MAP_SOURCE_CLOSE_MS = 100;
 
 /** How often a draining pool checks whether its work has finished. */
 export const DRAIN_POLL_MS = 10;

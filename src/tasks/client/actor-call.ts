@@ -6,6 +6,7 @@ import type { ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { pendingOf } from "../../store/access.ts";
 import { cancelledCall, rejectResults } from "../protocol/failure.ts";
+import type { ActorId } from "../protocol/messages.ts";
 import type { PoolClient } from "./client.ts";
 import { checkSignal, normalizeTimeout } from "./submit-options.ts";
 
@@ -28,6 +29,17 @@ export interface CallLimits {
   timeoutMs?: number;
   signal?: AbortSignal;
 }
+
+/** What a method of an actor's handle calls. */
+export interface BoundMethod {
+  readonly actor: ActorId;
+  readonly pool: PoolClient;
+  readonly method: string;
+  readonly limits: CallLimits | undefined;
+}
+
+/** The key under which such a method has its `BoundMethod`, for a map. */
+export const METHOD = Symbol.for("plasmid.boundMethod");
 
 const CALL_OPTION_NAMES = new OptionNames<ActorCallOptions>("with", { timeout: 1, signal: 1 });
 

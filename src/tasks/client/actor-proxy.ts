@@ -6,7 +6,7 @@ import type { ObjectRef } from "../../object/ref.ts";
 import { inEmptyContext } from "../../runtime/context/empty-context.ts";
 import { ActorDiedError } from "../protocol/errors.ts";
 import type { ActorAddress, ActorId } from "../protocol/messages.ts";
-import { type ActorCallOptions, type CallLimits, callWithin, checkCallOptions } from "./actor-call.ts";
+import { type ActorCallOptions, type CallLimits, callWithin, checkCallOptions, METHOD } from "./actor-call.ts";
 import { mayHaveMethod } from "./actor-members.ts";
 import type { PoolClient } from "./client.ts";
 import { currentContext } from "./context.ts";
@@ -135,9 +135,13 @@ export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimit
       value[Symbol.asyncIterator] = rejectIteration;
       return value;
     };
+  const bound = (call: object & { [METHOD]?: unknown }, method: string) => {
+    call[METHOD] = { actor, pool, method, limits };
+    return call;
+  };
   // `proxy.call` is itself callable, because the actor's class may have a method named `call`.
   const calls = new Proxy(promiseMethod("call"), {
-    get: (_, name) => (typeof name === "string" ? refMethod(name) : undefined),
+    get: (_, name) => (typeof name === "string" ? bound(refMethod(name), name) : undefined),
   });
   const reference = new Reference(actor, pool);
   if (actor.token !== undefined) {
@@ -152,7 +156,7 @@ export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimit
         return (options?: ActorCallOptions) =>
           createProxy(actor, pool, { ...limits, ...checkCallOptions(options) }, creator);
       const isRemote = typeof name === "string" && !Object.hasOwn(target, name) && mayHaveMethod(actor.members, name);
-      return isRemote ? promiseMethod(name) : Reflect.get(target, name);
+      return isRemote ? bound(promiseMethod(name), name) : Reflect.get(target, name);
     },
     has: (target, name) =>
       name in target ||

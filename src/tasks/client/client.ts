@@ -1,4 +1,6 @@
+import { AsyncLocalStorage } from "node:async_hooks";
 import { race, whenAborted } from "../../base/async/race.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { RETAIN_REFERENCE } from "../../codec/wire/constants.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
@@ -23,12 +25,25 @@ import {
   wordsOf,
 } from "../protocol/messages.ts";
 import type { MethodCall, NewActor, TaskCall } from "../protocol/task-call.ts";
+import { type BoundMethod, callWithin, METHOD } from "./actor-call.ts";
 import { asCompleted } from "./as-completed.ts";
 import { CallSender, cancelled, keyOf } from "./call-sender.ts";
 import { currentCaller, currentContext, currentJob } from "./context.ts";
 import type { CallRequest } from "./deferred-calls.ts";
-import { type AllMapOptions, checkMap, type MapOptions, runMap } from "./map.ts";
+import {
+  type AllMapOptions,
+  checkMap,
+  collect,
+  type MapArguments,
+  type MapCheck,
+  type MapItems,
+  type MapIterableOptions,
+  MapIterator,
+  type MapOptions,
+  type Mapper,
+} from "./map.ts";
 import type { Items, MapPool } from "./map-chunks.ts";
+import { type MapSettings, MapStream } from "./map-stream.ts";
 import { OpenStreams } from "./open-streams.ts";
 import { type ArgumentList, captureContext, withContext } from "./propagation.ts";
 import { SentFunctions } from "./sent-functions.ts";
@@ -39,13 +54,13 @@ import { checkRef, jobOptionsOf } from "./submit-options.ts";
 import {
   type BoundTask,
   type CallOptions,
-  type IfSome,
   isGenerator,
   type NoGenerator,
   type RefsOfCall,
   type Submitted,
   type Task,
   type TaskPool,
+  type TaskWithOptions,
   unbind,
 } from "./task.ts";
 import { callsOf } from "./unread-failures.ts";
@@ -512,60 +527,135 @@ export abstract class PoolClient implements TaskPool {
   }
 
   /**
-   * Runs a task on each item and returns the results in order. Items are consumed as workers become free, so an endless
-   * source does not fill the store. Items that are refs are resolved. A failure cancels the remaining tasks. The options
-   * of `task.with` apply to each chunk. The option `args` has further arguments, which follow the item in each call. They
-   * are stored once, and read once per chunk.
+   * Runs a task, or a method of an actor or a group, on each item and returns the results in order. Items are consumed as
+   * workers become free, so an endless source does not fill the store. Items that are refs are resolved. A failure cancels
+   * the remaining calls. The options of `with` apply to each chunk. The option `args` has further arguments, which follow
+   * the item in each call. They are stored once, and read for each item.
    *
    * An iterator's items are captured as they are yielded. Those of an array, Set or Map are captured at the call, up to
    * 32 MiB of waiting items. If one beyond that has changed before its turn, the call rejects with InvalidArgumentError.
    *
-   * @throws (rejects) the first error of any item; TaskCancelledError after `timeout` or `signal`; InvalidArgumentError.
+   * @throws (rejects) the first error of any item, with its `index`; TaskCancelledError after `timeout` or `signal`;
+   * InvalidArgumentError.
    * @example `const doubled = await pool.map(double, [1, 2, 3], { chunk: 2 });`
    */
   map<T, R, A extends unknown[] = [], Given = undefined>(
-    this: NoGenerator<R, "pool.map cannot run a generator: call task.submit(item) for each item, or return an array"> &
-      IfSome<[Given, A], [undefined, [unknown, ...unknown[]]], "pass the other arguments as { args: [...] }", unknown>,
-    task: Task<[T, ...A], R> | BoundTask<[T, ...A], R>,
-    items: NoInfer<Iterable<Submitted<[T]>[0]> | AsyncIterable<Submitted<[T]>[0]>>,
-    options?: MapOptions & { args?: NoInfer<Readonly<Submitted<A>>> } & { args?: Given },
+    this: MapCheck<R, A, Given>,
+    task: Mapper<T, A, R>,
+    items: NoInfer<MapItems<T>>,
+    options?: MapOptions & MapArguments<A, Given>,
   ): Promise<Awaited<R>[]>;
   async map(task: unknown, items: Items, options?: AllMapOptions): Promise<unknown[]> {
-    const { task: called, options: chunkOptions } = unbind(task, "map", this);
-    const settings = checkMap(items, options, chunkOptions.signal);
-    const own = this.beginCall();
-    const abortable = (settings.signal ?? settings.timeoutMs) !== undefined && { hasSignal: true as const };
-    using holds = new DisposableStack();
-    const shared = settings.args.length > 0 && holds.use(pendingOf(this.store).promise() as ObjectRef<unknown[]>);
+    const { target, settings } = this.#checkMap("map", task, items, options);
+    const stream = this.#startMap(target, items, settings);
+    return await stream.deliver(collect(stream));
+  }
+
+  /**
+   * Like `map`, but yields the results. It starts with the loop, captures each item when its turn comes, and stays only a
+   * bounded number of items and bytes ahead of the loop. Leaving the loop closes the source and cancels the running calls,
+   * and so does the first failure. With `refs: true` it can be the source of another map, which then releases each ref.
+   *
+   * @throws InvalidArgumentError; in the loop, the errors of `map`.
+   * @example `for await (const doubled of pool.mapIterable(double, [1, 2, 3], { ordered: false })) console.log(doubled);`
+   */
+  mapIterable<T, R, A extends unknown[] = [], Given = undefined, Refs extends boolean = false>(
+    this: MapCheck<R, A, Given>,
+    task: Mapper<T, A, R>,
+    items: NoInfer<MapItems<T>>,
+    options?: MapIterableOptions<Refs> & MapArguments<A, Given>,
+  ): AsyncGenerator<Refs extends true ? ObjectRef<Awaited<R>> : Awaited<R>, void>;
+  mapIterable(task: unknown, items: Items, options?: AllMapOptions): AsyncGenerator<unknown, void> {
+    const { target, settings } = this.#checkMap("mapIterable", task, items, options);
+    // The calls belong to the caller's context, wherever the loop is.
+    const start = AsyncLocalStorage.bind(() => this.#startMap(target, items, settings));
+    return new MapIterator(start, settings.yieldsRefs);
+  }
+
+  #checkMap(method: "map" | "mapIterable", given: unknown, items: Items, options: AllMapOptions | undefined) {
+    const bound = (given as { [METHOD]?: BoundMethod } | undefined)?.[METHOD];
+    if (bound !== undefined && bound.pool.store.name !== this.store.name)
+      throw new InvalidArgumentError(`the actor belongs to another pool`, {}, `call that pool's ${method}`);
+    const target = bound ?? unbind(given, method, this);
+    const signal = "task" in target ? target.options.signal : target.limits?.signal;
+    return { target, settings: checkMap(method, items, options, signal) };
+  }
+
+  #startMap(target: BoundMethod | TaskWithOptions, items: Items, settings: MapSettings): MapStream {
+    const client = "task" in target ? this : target.pool;
+    if (client !== this) return client.#startMap(target, items, settings);
+    const own = this.beginCall("task" in target ? undefined : keyOf(target.actor));
+    this.checkOpen();
+    using stack = new DisposableStack();
+    const shared = settings.args.length > 0 && stack.use(pendingOf(this.store).promise() as ObjectRef<unknown[]>);
     // Unlike a put, this overflows in a full store.
     if (shared) pendingOf(this.store).fulfil(shared, settings.args, true);
-    const sharedRefs = settings.args.filter(isRef);
+    const extras = shared ? { shared } : undefined;
+    const calls =
+      "task" in target ? this.#mapTask(target, settings, extras, stack) : this.#mapMethod(target, settings, extras);
+    const holds = stack.move();
+    const awaited = [own, ...callsOf(settings.args), ...callsOf(Array.isArray(items) ? items : [])];
     const pool: MapPool = {
+      ...calls,
       store: this.store,
-      workers: () => this.workers + this.otherWorkers,
-      listOf: this.#listOf(called, shared ? { shared } : {}, holds),
-      submit: (args, list, stopped) => {
-        const call = {
-          task: called,
-          inputs: this.#inputsOf(args.concat(sharedRefs)),
-          options: chunkOptions,
-          stopped,
-          ...abortable,
-        };
-        return this.#submitWhenFits({ ...call, kind: "map" }, list) as ObjectRef | Promise<ObjectRef>;
-      },
       flush: () => this.flush(),
+      track: work => void this.shutdown.track(work, 0),
+      deliver: wait => own.waits.deliver(awaited, wait),
       cancel: result => this.cancel(result),
       abort: results => this.#signals.cancel(results.map(wordsOf)),
+      [Symbol.dispose]: () => holds.dispose(),
     };
-    const signal = AbortSignal.any([own.signal(called.name), settings.signal ?? []].flat());
-    const mapped = this.shutdown.track(runMap(pool, called.name, items, { ...settings, signal }), 0);
-    return await own.waits.deliver(
-      [own, ...callsOf(settings.args), ...callsOf(Array.isArray(items) ? items : [])],
-      mapped,
-    );
+    const stream = new MapStream(pool, items, settings);
+    own.abort = () => stream.cancel("another call failed, and its pool or actor was disposed of", true);
+    return stream;
+  }
+
+  #mapTask(
+    { task, options }: TaskWithOptions,
+    settings: MapSettings,
+    extras: Shared,
+    holds: DisposableStack,
+  ): MapCalls {
+    const abortable = (settings.signal ?? settings.timeoutMs) !== undefined && { hasSignal: true as const };
+    const sharedRefs = settings.args.filter(isRef);
+    return {
+      name: task.name,
+      workers: () => this.workers + this.otherWorkers,
+      listOf: this.#listOf(task, extras ?? {}, holds),
+      submit: (items, list, stopped) => {
+        const call = { task, inputs: this.#inputsOf(items.concat(sharedRefs)), options, stopped, ...abortable };
+        return this.#submitWhenFits({ ...call, kind: "map" }, list) as ObjectRef | Promise<ObjectRef>;
+      },
+    };
+  }
+
+  #mapMethod({ actor, method, limits }: BoundMethod, settings: MapSettings, extras: Shared): MapCalls {
+    const { number, node, concurrency = 1 } = actor;
+    const [context, caller, actorCall] = [captureContext(), currentCaller(), currentContext()?.call];
+    const sharedRefs = settings.args.filter(isRef);
+    const timeoutMs = limits?.timeoutMs;
+    const base = { name: method, kind: "map" as const, key: keyOf(actor), priority: 0, actor, resultCount: 1 };
+    return {
+      name: method,
+      workers: () => concurrency,
+      listOf: items => withContext(items, context, extras || items.length > 1 ? { ...extras, each: true } : undefined),
+      submit: (items, list, signal) => {
+        this.checkOpen();
+        const pending = pendingRefs(this.store, items.concat(sharedRefs));
+        const needs = pending.length === 0 ? undefined : pending.map(ref => refsOf(this.store).borrow(ref));
+        const results: ObjectRef[] = [];
+        const send = (args: ObjectRef) =>
+          this.sendCall({ number, node }, { method, args, needs, result: results[0]!, actorCall, caller });
+        const result = () =>
+          timeoutMs === undefined ? results[0]! : callWithin(this, method, { timeoutMs }, () => results[0]!);
+        return this.sender.submit({ ...base, results, signal, send }, list, concurrency)?.then(result) ?? result();
+      },
+    };
   }
 }
+
+type MapCalls = Pick<MapPool, "name" | "workers" | "listOf" | "submit">;
+type Shared = Pick<ArgumentList, "shared"> | undefined;
 
 /** Whether consuming this argument may free store space: it is a ref, a stream, or an array that starts with one. */
 function mayFreeSpace(argument: unknown): boolean {

@@ -1,15 +1,18 @@
 import { isTypedArray } from "node:util/types";
-import { isThenable, whenAborted } from "../../base/async/race.ts";
+import { isThenable, race, whenAborted } from "../../base/async/race.ts";
 import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { EncodedCopy, isImmutable, type Preserved } from "../../object/encoded.ts";
 import { payloadBytes } from "../../object/item.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { ignore } from "../../rpc/dispatch.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { crc32 } from "../../runtime/values/hash.ts";
 import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ListSource } from "../protocol/arguments.ts";
 import { STORE_SHARE } from "../protocol/store-share.ts";
+import { MAP_CHUNK_FILL_MS } from "../timeouts.ts";
 
 /** Limit on the bytes copied from items that wait to be sent, so a `map` over gigabytes does not double memory use. */
 const MAX_COPIED_BYTES = 32 * 2 ** 20;
@@ -18,16 +21,22 @@ const COPY_OVERHEAD_BYTES = 200;
 
 export type Items = Iterable<unknown> | AsyncIterable<unknown>;
 
-/** The pool operations that `map` needs. */
-export interface MapPool {
+/** The pool operations that a map needs. Disposal releases what all chunks share. */
+export interface MapPool extends Disposable {
   readonly store: Store;
-  /** The number of workers across all nodes. */
+  /** The name of the task or method. */
+  readonly name: string;
+  /** How many calls can run at once, across all nodes. */
   workers(): number;
   /** Builds the argument list to store for these items. */
   listOf(items: readonly unknown[]): readonly unknown[];
   /** Submits a chunk. Returns a promise only if it must wait. */
   submit(items: readonly unknown[], list: ListSource, stopped: AbortSignal): ObjectRef | Promise<ObjectRef>;
   flush(): void;
+  /** Makes `close` wait for `work`. */
+  track(work: Promise<void>): void;
+  /** See `Waits.deliver`. */
+  deliver<T>(wait: Promise<T>): Promise<T>;
   cancel(result: ObjectRef): void;
   /** Cancels tasks, and kills the workers of those that ignore it. */
   abort(results: readonly ObjectRef[]): void;
@@ -36,8 +45,10 @@ export interface MapPool {
 export const isCollection = (items: Items): boolean =>
   Array.isArray(items) || items instanceof Set || items instanceof Map;
 
-/** Sends items in chunks. A collection's items are copied now, and an iterator's items as they are yielded. */
-export function sendChunks(items: Items, size: number, sink: ChunkSink): Promise<void> {
+/** Sends items in chunks, and copies them as they are yielded. With `isCollected`, those of a collection are copied now. */
+export function sendChunks(items: Items, size: number, sink: ChunkSink, isCollected: boolean): Promise<void> {
+  sink.stopped.throwIfAborted();
+  if (!isCollected) return sendYielded(items, size, sink, MAP_CHUNK_FILL_MS);
   // Uint8Array's `slice` copies, whereas Buffer's returns a view.
   if (isTypedArray(items)) return sendYielded(Uint8Array.prototype.slice.call(items), size, sink);
   if (!isCollection(items)) return sendYielded(items, size, sink);
@@ -107,34 +118,59 @@ function checkUnchanged(chunk: readonly unknown[], start: number, checksum: numb
   throw new InvalidArgumentError(what, {}, "await the map before you modify its items, or pass a generator");
 }
 
-async function sendYielded(items: Items, size: number, sink: ChunkSink): Promise<void> {
+async function sendYielded(items: Items, size: number, sink: ChunkSink, fillMs = Infinity): Promise<void> {
+  const { stopped: signal } = sink;
   const chunk: Preserved[] = [];
+  let dueAt = 0;
   const takeChunk = () => chunk.splice(0).map(one => one.restore());
   const add = (item: unknown) => {
     if (chunk.length + 1 >= size) return sink.send([...takeChunk(), item]);
+    signal.throwIfAborted();
     // Copy the item, because the iterator may reuse the object.
-    chunk.push(sink.preserve(item));
+    if (chunk.push(sink.preserve(item)) === 1) dueAt = now() + fillMs;
     return undefined;
   };
+  // Sends a partial chunk if the next item is late, because the source may be waiting for its results.
+  const arrivalOf = async <T>(next: PromiseLike<T>): Promise<T> => {
+    if (chunk.length > 0 && dueAt < Infinity) {
+      const isLate = await race(next, { timeoutMs: dueAt - now(), onTimeout: () => LATE });
+      if (isLate === LATE) await sink.send(takeChunk());
+    }
+    return await next;
+  };
   if (Symbol.asyncIterator in Object(items)) {
-    for await (const item of closedOnAbort(items as AsyncIterable<unknown>, sink.stopped)) await add(item);
+    for await (const item of closedOnAbort(items as AsyncIterable<unknown>, sink, arrivalOf)) await add(item);
   } else {
     // Avoid `for await` on a synchronous iterator: other code could mutate an item before it is copied.
     for (const item of items as Iterable<unknown>) {
-      const waiting = add(isThenable(item) ? await item : item);
+      const waiting = add(isThenable(item) ? await arrivalOf(race(item, { signal })) : item);
       if (waiting !== undefined) await waiting;
     }
   }
   if (chunk.length > 0) await sink.send(takeChunk());
 }
 
-/** Closes a source as soon as `signal` aborts, so that one that is waiting, such as a channel, loses no item to `map`. */
-function closedOnAbort(items: AsyncIterable<unknown>, signal: AbortSignal): AsyncIterable<unknown> {
+const LATE = Symbol("late");
+
+/** Closes a source as soon as the map stops, so that one that is waiting, such as a channel, loses no item to it. */
+function closedOnAbort(
+  items: AsyncIterable<unknown>,
+  sink: ChunkSink,
+  arrivalOf: <T>(next: PromiseLike<T>) => Promise<T>,
+): AsyncIterable<unknown> {
   const iterator = items[Symbol.asyncIterator]();
-  let closing: Promise<IteratorResult<unknown>> | undefined;
-  const close = () => (closing ??= Promise.try(() => iterator.return?.() ?? { done: true, value: undefined }));
-  whenAborted(signal, () => void close().catch(() => undefined));
-  return { [Symbol.asyncIterator]: () => ({ next: () => iterator.next(), return: close }) };
+  const close = () => (sink.closing ??= Promise.try(() => iterator.return?.()));
+  const forget = whenAborted(sink.stopped, () => void close().catch(ignore));
+  const next = async () => {
+    sink.stopped.throwIfAborted();
+    sink.isPulling = true;
+    const step = await arrivalOf(Promise.resolve(iterator.next()));
+    sink.isPulling = false;
+    if (step.done) forget();
+    return step;
+  };
+  // Without a `return`, an error stops the map at once, and that closes the source.
+  return { [Symbol.asyncIterator]: () => ({ next }) };
 }
 
 /** Smaller chunks are cheap to copy twice, and many of them would fill the object table. */
@@ -148,10 +184,14 @@ export interface ChunkCopy {
 
 /** Submits the chunks of a `map`, and copies those that wait: to the store if it has ample space, which saves a second copy. */
 export class ChunkSink {
+  /** Whether an asynchronous source is working on its next item. */
+  isPulling = false;
+  /** Set once that source has been asked to close. */
+  closing: Promise<unknown> | undefined;
   readonly #unsent = new Set<ObjectRef | EncodedCopy>();
   #bytesLeft: number;
 
-  /** `stopped` is aborted if the `map` stops early for another reason than an error from `send`. */
+  /** `stopped` is aborted when the map stops. */
   constructor(
     readonly pool: MapPool,
     readonly stopped: AbortSignal,

@@ -29,6 +29,8 @@ export type ArgumentList = readonly unknown[] & {
   readonly context?: Captured;
   /** The `args` of a `map`, which follow each item. */
   readonly shared?: ObjectRef<unknown[]>;
+  /** Set for an actor's call that is a chunk of a map. See `NamedTask`. */
+  readonly each?: true;
   /** Set for a call with `returns: 1`, which the number of its results doesn't tell from a plain one. */
   readonly returns?: 1;
 };

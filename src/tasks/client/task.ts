@@ -191,7 +191,7 @@ export interface BoundTask<A extends unknown[], R, N extends number | undefined 
   submitAsync(...args: Submitted<A>): Promise<Results<R, N>>;
 }
 
-interface TaskWithOptions {
+export interface TaskWithOptions {
   readonly task: Task;
   readonly options: CallOptions;
 }
@@ -200,15 +200,17 @@ interface TaskWithOptions {
 const BINDING = Symbol.for("plasmid.boundTask");
 
 /** Unwraps the task that was passed to `method`, which needs a task with one value. @throws InvalidArgumentError */
-export function unbind(given: unknown, method: "map" | "run", pool: TaskPool): TaskWithOptions {
+export function unbind(given: unknown, method: "map" | "mapIterable" | "run", pool: TaskPool): TaskWithOptions {
   const bound = (given as { [BINDING]?: TaskWithOptions } | undefined)?.[BINDING];
   const found: TaskWithOptions = bound ?? { task: given as Task, options: {} };
-  if (typeof found.task?.run !== "function")
-    throw new InvalidArgumentError(`${method} needs a task, but got ${showValue(given)}`, {}, "define one with task()");
+  if (typeof found.task?.run !== "function") {
+    const advice = `define one with task()${method === "run" ? "" : ", or pass a method of an actor, as in model.call.predict"}`;
+    throw new InvalidArgumentError(`${method} needs a task, but got ${showValue(given)}`, {}, advice);
+  }
   if ((found.options.pool ?? pool) !== pool)
     throw new InvalidArgumentError(`"${found.task.name}" is bound to another pool`, {}, `call that pool's ${method}`);
   if (!isGenerator(found.task.run)) return found;
-  const advice = `submit it${method === "map" ? " for each item" : ""}, or return an array`;
+  const advice = `submit it${method === "run" ? "" : " for each item"}, or return an array`;
   throw new InvalidArgumentError(`${method} cannot run the generator "${found.task.name}"`, {}, advice);
 }
 

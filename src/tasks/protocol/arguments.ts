@@ -49,6 +49,13 @@ export function isPending(store: GatedStore, ref: ObjectRef): boolean {
   return !store.closed && pendingOf(store).isPending(ref);
 }
 
+/** Like `isPending`, but false for an object that exists on another node. */
+export function isUnfinished(store: Store, ref: ObjectRef): boolean {
+  if (!isPending(store, ref)) return false;
+  const origin = refsOf(store).originOf(ref);
+  return origin === undefined || origin.isHere === true;
+}
+
 /** Reads a result. If pending, waits up to `timeoutMs`, or returns undefined if that is 0. @throws TimedOutError */
 export function outcomeOf<T>(
   store: Store,

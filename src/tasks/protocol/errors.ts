@@ -13,10 +13,12 @@ export interface TaskPlace {
 }
 
 /** The failure of a call, which is stored in place of its result. */
-abstract class CallError extends PlasmidError implements TaskPlace {
+export abstract class CallError extends PlasmidError implements TaskPlace {
   declare readonly task: string;
   declare readonly pid: number;
   declare readonly node?: string | undefined;
+  /** From a map, the position of the item among all items. If a whole chunk has failed, that of its first item. */
+  declare readonly index?: number;
 
   constructor(code: string, what: string, { task, pid, node }: TaskPlace, options?: ErrorOptions) {
     super(code, what, options);

@@ -76,11 +76,13 @@ export interface FailureData extends TaskPlace {
   readonly cause?: unknown;
   /** See `requestedErrors`. */
   readonly isRequested?: boolean | undefined;
+  /** The position of the failed item in a chunk of a map. */
+  readonly index?: number;
 }
 
 /** @internal Throws the error of a stored failure. Encoded data refers to this function by name. */
 export function failedTask(data: FailureData): never {
-  const { kind, message: text, task: key, pid, node, cause, isRequested } = data;
+  const { kind, message: text, task: key, pid, node, cause, isRequested, index } = data;
   const task = withoutFingerprints(key);
   const message = text.replaceAll(key, () => task);
   if (kind === "lost") throw storedError(new ObjectLostError(message, {}, "Submit the task again."));
@@ -89,7 +91,7 @@ export function failedTask(data: FailureData): never {
   const Failure = Object.hasOwn(KINDS, kind) ? KINDS[kind as keyof typeof KINDS] : TaskError;
   const error = new Failure(message, { task, pid, node }, cause);
   if (isRequested) requestedErrors.add(error);
-  throw error;
+  throw index === undefined ? error : Object.assign(error, { index });
 }
 
 /** A value stored in place of a result. Decoding it throws the corresponding error. */

@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { pause } from "../../base/async/race.ts";
-import type { Preserved } from "../../object/encoded.ts";
+import { EncodeError } from "../../codec/wire/errors.ts";
+import { isImmutable, type Preserved } from "../../object/encoded.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { random } from "../../runtime/values/random.ts";
@@ -13,7 +14,7 @@ import { functionOf, type SentCode, type TaskFunction } from "../client/sent-fun
 import { retriesOf } from "../client/task.ts";
 import { isStored, resolveArguments } from "../protocol/arguments.ts";
 import { ActorDiedError } from "../protocol/errors.ts";
-import { type Failure, failureOf, rejectResults, requestedErrors } from "../protocol/failure.ts";
+import { Failure, failureOf, rejectResults, requestedErrors } from "../protocol/failure.ts";
 import type { Assignment } from "../protocol/messages.ts";
 import { retryDelay } from "../protocol/pacing.ts";
 import type { Outcome } from "../state-machine/events.ts";
@@ -29,6 +30,8 @@ export interface RunnableCall extends Pick<UsedArguments, "makeRoom"> {
   readonly assignment?: Assignment | undefined;
   /** See `NamedTask`. */
   readonly each?: boolean | undefined;
+  /** With `each`, the position of the item that is running. */
+  index?: number;
   readonly args: ObjectRef;
   /** The value of `args`, if that object was freed to make room. */
   readonly copiedArgs?: unknown;
@@ -89,13 +92,14 @@ export async function runCall(
   return delivery?.outcome ?? "cancelled";
 }
 
-type FailingCall = Pick<RunnableCall, "task" | "results" | "onFailure"> & Pick<PendingResults, "errors">;
+type FailingCall = Pick<RunnableCall, "task" | "results" | "onFailure" | "index"> & Pick<PendingResults, "errors">;
 
-function fail(store: Store, { task, results, onFailure, errors }: FailingCall, error: unknown): Outcome {
+function fail(store: Store, { task, results, onFailure, errors, index }: FailingCall, error: unknown): Outcome {
   errors?.push(error);
   // Whoever stopped the actor did not ask for this call to fail too, so an unread failure must still be reported.
   if (error instanceof ActorDiedError) requestedErrors.delete(error);
-  const failure = failureOf(error, { task, pid: process.pid });
+  let failure = failureOf(error, { task, pid: process.pid });
+  if (index) failure = new Failure({ ...failure.data, index }, failure.thrown);
   onFailure?.(failure);
   rejectResults(store, results, failure);
   return "failed";
@@ -110,9 +114,10 @@ async function callFunction(
   cancellation: Cancellation,
   onSent: (sent: TaskFunction) => void,
 ): Promise<Delivery | undefined> {
-  const { task, job, each, args, results, mayStart, onStored, onFailure, retriesOnCrash = false } = runnable;
-  const { mayRetry, isOnNode, makeRoom } = runnable;
+  const { task, job, args, results, mayStart, onStored, onFailure, retriesOnCrash = false } = runnable;
+  const { mayRetry, makeRoom } = runnable;
   const stored = (await (runnable.copiedArgs ?? store.get(args))) as ArgumentList;
+  const each = runnable.each ?? stored.each;
   const list = stored.slice(defined === undefined ? 1 : 0);
   const found = defined ?? (await functionOf(store, stored[0] as SentCode));
   if (defined === undefined) onSent(found);
@@ -126,7 +131,7 @@ async function callFunction(
   const { context } = stored;
   const errors: unknown[] | undefined = context && [];
   const used = { args, isNeeded: retriesOnCrash, makeRoom, code: defined === undefined ? stored[0] : undefined };
-  const resultsOf = { task, results, onFailure, errors, cancellation, used };
+  const resultsOf = { task, results, onFailure, errors, cancellation, used, isChunk: each && list.length > 1 };
   // Store the results inside the task's context, because a generator's body runs during `storeResults`.
   const deliver = (value: unknown): Delivery => {
     const waits = running.hooks && [...running.hooks.values()].flatMap(hook => hook() ?? []);
@@ -144,29 +149,32 @@ async function callFunction(
   const running = contextOf(task, job, cancellation, runnable.assignment);
   const call = () =>
     each
-      ? runEach(store, found, { args, list, shared: stored.shared, mayRetry, isOnNode, errors }, running, deliver)
+      ? runEach(store, found, runnable, { list, shared: stored.shared, errors }, running, deliver)
       : whenReturned(() => run(...values), deliver);
   const delivery = runInContext(running, context ? () => restoreContext(context, call, errors!) : call);
   return delivery instanceof Promise ? await delivery : delivery;
 }
 
-type Chunk = Pick<RunnableCall, "args" | "mayRetry" | "isOnNode"> &
-  Pick<PendingResults, "errors"> & { readonly list: unknown[]; readonly shared: ArgumentList["shared"] };
+type Chunk = Pick<PendingResults, "errors"> & { readonly list: unknown[]; readonly shared: ArgumentList["shared"] };
 
 // Runs a `map` chunk. Refs are read one at a time, because their objects may not all fit in the store. Retries are per
 // item, so earlier items do not run again.
 async function runEach(
   store: Store,
   { run, options }: TaskFunction,
-  { args, list: items, shared, mayRetry, isOnNode, errors }: Chunk,
+  call: RunnableCall,
+  { list: items, shared, errors }: Chunk,
   running: JobContext,
-  deliver: (results: unknown[]) => Delivery,
+  deliver: (value: unknown) => Delivery,
 ): Promise<Delivery> {
+  const { args, mayRetry, isOnNode } = call;
   const { signal, attempt } = running;
   const results: Preserved[] = [];
   // Undoes an item's `enterWith`, which would otherwise reach the later ones.
   const inChunkContext = AsyncLocalStorage.snapshot();
   const collect = (result: unknown): Delivery | undefined => {
+    if (isIterator(result)) throw new TypeError("a map cannot run a generator: return an array");
+    if (items.length === 1) return deliver(result);
     if (results.length + 1 >= items.length) return deliver([...results.map(one => one.restore()), result]);
     // Copy the result, because the call for the next item may reuse its objects and buffers.
     results.push(valuesOf(store).codec.preserve(result));
@@ -175,7 +183,10 @@ async function runEach(
   let rest: never[] | undefined;
   for (let retries = 0; ;) {
     signal.throwIfAborted();
-    rest ??= shared ? await resolveArguments(store, await store.get(shared, { signal }), running) : [];
+    call.index = results.length;
+    // Each item gets arguments of its own, because the function may change them.
+    if (!rest?.every(isImmutable))
+      rest = shared ? await resolveArguments(store, await store.get(shared, { signal }), running) : [];
     running.attempt = attempt + retries;
     const item = items[results.length];
     const value = item instanceof ObjectRef ? await store.get(item, { signal }) : item;
@@ -195,8 +206,7 @@ async function runEach(
         return { outcome: "retry" };
       }
       await pause(retryDelay(options, retries++, random()), signal);
-      // Reload the arguments, since the failed attempt may have mutated them. The stored list ends with the items.
-      rest = undefined;
+      // Reload the item, since the failed attempt may have mutated it. The stored list ends with the items.
       items[results.length] = ((await store.get(args)) as unknown[]).at(results.length - items.length);
     }
   }
@@ -208,7 +218,7 @@ async function runEach(
  */
 function storeResults(
   store: Store,
-  pending: PendingResults & FailingCall,
+  pending: PendingResults & FailingCall & { readonly isChunk: boolean | undefined },
   value: unknown,
   isList: boolean,
   options: TaskFunction["options"],
@@ -228,7 +238,9 @@ function storeResults(
     const outcome = waiting?.then((): Outcome => "done");
     return outcome === undefined ? "done" : outcomeOf(store, pending, outcome);
   } catch (error) {
-    return fail(store, pending, error);
+    // The results of a chunk are encoded together.
+    const index = pending.isChunk && error instanceof EncodeError ? Number(/^\$\[(\d+)\]/.exec(error.path)?.[1]) : 0;
+    return fail(store, { ...pending, index }, error);
   }
 }
 

@@ -1,0 +1,75 @@
+/** The tasks and actors of the specs for `mapIterable` and groups. */
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { actor, task, taskContext } from "./package.ts";
+
+/** What a call does before it returns `value`. */
+export interface Step {
+  readonly value: number;
+  /** Appends the pid to this file. */
+  readonly log?: string;
+  /** Waits for this file. If the call is cancelled first, appends "cancelled" to the log. */
+  readonly gate?: string;
+  /** Blocks the thread meanwhile, and so ignores a cancellation. */
+  readonly blocks?: boolean;
+  readonly fails?: boolean;
+  /** Kills the process, unless the log has more lines than this. */
+  readonly deaths?: number;
+}
+
+export const linesIn = (file: string): string[] =>
+  existsSync(file) ? readFileSync(file, "utf8").split("\n").filter(Boolean) : [];
+
+async function perform({ value, log, gate, blocks, fails, deaths = 0 }: Step): Promise<number> {
+  const { signal } = taskContext()!;
+  if (log !== undefined) appendFileSync(log, `${process.pid}\n`);
+  while (gate !== undefined && !existsSync(gate)) {
+    if (signal.aborted) appendFileSync(log!, "cancelled\n");
+    signal.throwIfAborted();
+    if (blocks) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
+    else await sleep(5);
+  }
+  if (deaths > 0 && linesIn(log!).length <= deaths) process.kill(process.pid, "SIGKILL");
+  if (fails) throw new RangeError(`no ${value}`);
+  return value;
+}
+
+function tally(item: number, seen: number[]): number {
+  return seen.push(item);
+}
+
+export const step = task(import.meta, "step", perform);
+export const count = task(import.meta, "count", tally);
+export const batch = task(import.meta, "batch", (i: number, bytes: number) => new Uint8Array(bytes).fill(i));
+export const batches = task(import.meta, "batches", function* (length: number, bytes: number) {
+  for (let i = 0; i < length; i++) yield batch.run(i, bytes);
+});
+export const lastByte = task(import.meta, "lastByte", (bytes: Uint8Array) => bytes.at(-1)!);
+export const unencodable = task(import.meta, "unencodable", (is: boolean): unknown => (is ? new WeakMap() : 0));
+
+export class Scorer {
+  /** Logs each start, and waits for as long as `log.hold` exists. The start with the number `failing` throws. */
+  static async load(log?: string, failing?: number): Promise<Scorer> {
+    if (log === undefined) return new Scorer();
+    appendFileSync(log, `${process.pid}\n`);
+    if (linesIn(log).length === failing) throw new RangeError("no weights");
+    while (existsSync(`${log}.hold`)) await sleep(5);
+    return new Scorer();
+  }
+
+  step = perform;
+  count = tally;
+  lastByte = lastByte.run;
+  batch = batch.run;
+
+  place(): { pid: number; node: string | undefined; gpus: readonly number[] | undefined } {
+    const { node, resources } = taskContext()!;
+    return { pid: process.pid, node, gpus: resources.gpu };
+  }
+
+  touch(file: string): void {
+    writeFileSync(file, "");
+  }
+}
+
+export const Model = actor(import.meta, "Model", Scorer, { create: Scorer.load });
