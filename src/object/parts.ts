@@ -27,14 +27,19 @@ export function locationsOf(value: object): readonly ObjectRef[] {
   return locations.get(value) ?? [];
 }
 
-/** Returns the last object seen with this value; undefined if ending a lease or `retireAfter` can revoke the value. */
+/** Whether ending a lease or `retireAfter` can revoke the value of a part. */
+export function isRevocable(value: object): boolean {
+  return revocable.has(value);
+}
+
+/** Returns the last object seen with this value, unless the value is revocable. */
 export function lastingLocationOf(value: object): ObjectRef | undefined {
   return revocable.has(value) ? undefined : locationsOf(value)[0];
 }
 
 /** Records that an object has this value. `location` must have no handle. */
-export function addLocation(value: object, location: ObjectRef, isRevocable = false): void {
-  if (isRevocable) revocable.add(value);
+export function addLocation(value: object, location: ObjectRef, canBeRevoked = false): void {
+  if (canBeRevoked) revocable.add(value);
   const list = locations.getOrInsertComputed(value, () => []);
   if (list.unshift(location) > MAX_LOCATIONS) list.pop();
 }

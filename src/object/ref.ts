@@ -99,6 +99,12 @@ const idWords = new DataView(idBytes.buffer);
  */
 const CLONE_GUARD = Symbol("an ObjectRef: send the text of ref.export({ ttl }), and pass it to store.parse()");
 
+/** The bits of a ref's `#state`, which is one field because each more would make every ref larger. */
+const MAY_BE_DEAD = 1;
+const DISPOSAL_DEFERRED = 2;
+/** The remaining bits count the pending calls that hold the ref. */
+const ONE_HOLD = 4;
+
 function hex(word: number): string {
   return (word >>> 0).toString(16).padStart(8, "0");
 }
@@ -132,7 +138,7 @@ export class ObjectRef<T = unknown> implements Disposable {
   // These differ between refs to one object, so they are hidden from deep comparisons.
   #handle: ArrayBuffer | null;
   #home: RefHome | null;
-  #mayBeDead = false;
+  #state = 0;
   #watcher: RefWatcher | null = null;
 
   /** @internal Applications get refs from a store or from `ObjectRef.parse`. */
@@ -179,12 +185,12 @@ export class ObjectRef<T = unknown> implements Disposable {
    * accepts such a ref: freeing an object must not keep its containers from being updated, merged or copied.
    */
   get mayBeDead(): boolean {
-    return this.#mayBeDead;
+    return (this.#state & MAY_BE_DEAD) !== 0;
   }
 
   /** @internal */
   set mayBeDead(mayBeDead: boolean) {
-    this.#mayBeDead = mayBeDead;
+    this.#state = mayBeDead ? this.#state | MAY_BE_DEAD : this.#state & ~MAY_BE_DEAD;
   }
 
   /** @internal Set for the result of a task or an actor call. */
@@ -265,7 +271,8 @@ export class ObjectRef<T = unknown> implements Disposable {
 
   /**
    * Releases this ref's hold on the object now, rather than at garbage collection. The ref remains usable as long as
-   * something else, such as another ref, keeps the object alive. Calling it again does nothing.
+   * something else, such as another ref, keeps the object alive. Calling it again does nothing. A pending call that was
+   * given the ref keeps the object until it settles.
    *
    * @example
    * ```ts
@@ -275,6 +282,24 @@ export class ObjectRef<T = unknown> implements Disposable {
    * ```
    */
   [Symbol.dispose](): void {
+    if (this.#state < ONE_HOLD) this.#release();
+    else this.#state |= DISPOSAL_DEFERRED;
+  }
+
+  /** @internal Defers disposal until the matching `endHold`. See `holdRefs`. */
+  beginHold(): void {
+    this.#state += ONE_HOLD;
+  }
+
+  /** @internal */
+  endHold(): void {
+    this.#state -= ONE_HOLD;
+    if ((this.#state & ~MAY_BE_DEAD) !== DISPOSAL_DEFERRED) return;
+    this.#state &= MAY_BE_DEAD;
+    this.#release();
+  }
+
+  #release(): void {
     this.watcher?.onDispose();
     if (this.handle !== null) this.home?.release(this);
   }
@@ -308,6 +333,20 @@ export class ObjectRef<T = unknown> implements Disposable {
   get [Symbol.toStringTag](): string {
     return "ObjectRef";
   }
+}
+
+/**
+ * Keeps the refs among `values` from being released until the result is disposed, so that a call that waits is not
+ * affected if its caller disposes of them. It needs no call to the core, and so works while the lock is stuck.
+ */
+export function holdRefs(values: readonly unknown[]): Disposable {
+  const refs = values.filter(isRef);
+  for (const ref of refs) ref.beginHold();
+  return {
+    [Symbol.dispose]() {
+      for (const ref of refs.splice(0)) ref.endHold();
+    },
+  };
 }
 
 /** A ref to no object. */

@@ -275,9 +275,9 @@ export class Store implements Disposable {
   }
 
   /**
-   * Stores a value, waiting asynchronously for space (10 seconds by default). The value is encoded immediately, but its
-   * large buffers are only copied once there is space, so don't modify them until then. Blobs and Files in the value
-   * are read first. It also waits asynchronously for a lock that a stopped process holds, up to `lockTimeout`.
+   * Stores a value, waiting asynchronously for space (10 seconds by default). You may modify the value and dispose of its
+   * refs as soon as the call returns: a put that has to wait copies its buffers first. Blobs and Files in the value
+   * are read. It also waits asynchronously for a lock that a stopped process holds, up to `lockTimeout`.
    *
    * @throws (rejects) as `put`; AbortedError.
    * @example `const ref = await store.putAsync(rows, { timeout: 1000 });`
@@ -441,7 +441,7 @@ export class Store implements Disposable {
 
   // A closure in `get` would cost every call an allocation.
   #getAgain(error: unknown, target: Target | readonly Target[], options: GetOptions | undefined): Promise<unknown> {
-    return this.#internals.pendingReads.retry(error, options, () => this.get(target, options));
+    return this.#internals.pendingReads.retry(error, [target], options, () => this.get(target, options));
   }
 
   /**

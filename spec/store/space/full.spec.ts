@@ -330,18 +330,6 @@ test("putAsync waits for space that another process frees", async () => {
   store.check();
 });
 
-test("putAsync rejects if its value is transferred while it waits for space", async () => {
-  const store = freshStore({ capacity: "4MiB", fullTimeout: 10 });
-  const ref = store.put(new Uint8Array(3_000_000));
-  const value = new Uint8Array(2_000_000);
-  const waiting = store.putAsync({ value }).catch(error => error);
-  const taken = value.buffer.transfer();
-  store.free(ref);
-  expect(await waiting).toBeInstanceOf(InvalidArgumentError);
-  expect(taken.byteLength).toBe(2_000_000);
-  store.check();
-});
-
 test("trim returns free pages at the end of the heap to the system", () => {
   const store = freshStore({ capacity: "64MiB" });
   const ref = store.put(new Uint8Array(40_000_000));

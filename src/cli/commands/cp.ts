@@ -4,6 +4,7 @@ import { inspectorOf } from "../../store/access.ts";
 import type { PutOptions } from "../../store/options.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
+import { WITHOUT_COPY } from "../../store/wait/wait-options.ts";
 import { command, DIRECTORY_OPTION, Failure, JSON_OPTION, UsageError } from "../shared/command.ts";
 import { interruptible } from "../shared/interrupt.ts";
 import { print, printJson } from "../shared/output.ts";
@@ -69,7 +70,7 @@ export const cp = command("cp", {
               const binding: PutOptions = copied.equals(ref)
                 ? { name: newName, replace, pin: pin ?? (newName === undefined || "name") }
                 : {};
-              return await target.putAsync({ inband, buffers, references: contained }, binding);
+              return await target.putAsync({ inband, buffers, references: contained }, { ...binding, ...WITHOUT_COPY });
             },
             dead: deadCopyOf,
             isShared: () => true,

@@ -25,6 +25,7 @@ import type { ByteReader } from "../../snapshot/format/bytes.ts";
 import { valuesOf } from "../../store/access.ts";
 import type { PutOptions } from "../../store/options.ts";
 import { Store } from "../../store/store.ts";
+import { WITHOUT_COPY } from "../../store/wait/wait-options.ts";
 import { MAX_VIEW_BYTES } from "../../store/write/drafts.ts";
 import { type CollectionFlags, collectionRequestOf } from "../shared/collection-request.ts";
 import {
@@ -162,7 +163,7 @@ put
           return await updateName(store, name, change, { pin: putOptions.pin, signal });
         }
         if (read.isBlank && options.replace && !options.allowEmpty) await putEmpty(store, read.value, putOptions, file);
-        else await store.putAsync(read.value, putOptions);
+        else await store.putAsync(read.value, { ...putOptions, ...WITHOUT_COPY });
       }),
     );
     await putting.catch(error => {

@@ -7,6 +7,8 @@ import { REFERENCE_MARK } from "./constants.ts";
 export abstract class Part {
   /** The approximate size of its value. */
   abstract readonly byteLength: number;
+  /** The values of the parts whose memory it reads. */
+  abstract readonly sources: readonly object[];
 
   get [REFERENCE_MARK](): boolean {
     return true;

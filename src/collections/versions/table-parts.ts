@@ -88,6 +88,10 @@ class TablePart extends Part {
     return this.#table.layout;
   }
 
+  get sources(): Layout[] {
+    return [this.#table.layout];
+  }
+
   override get stored(): Layout {
     return this.#table.layout;
   }
@@ -135,6 +139,10 @@ class MergedPart extends Part {
     this.#start = start;
     this.#store = store;
     this.byteLength = entries.stack.tables.slice(start).reduce((sum, table) => sum + table.byteLength, 0);
+  }
+
+  get sources(): Layout[] {
+    return this.#stack.tables.map(({ layout }) => layout);
   }
 
   *build(): Generator<void, Layout> {

@@ -19,6 +19,7 @@ import { isConflict } from "../../native/failure.ts";
 import { localText, type ObjectRef } from "../../object/ref.ts";
 import { refsOf } from "../../store/access.ts";
 import type { PutOptions } from "../../store/options.ts";
+import { WITHOUT_COPY } from "../../store/wait/wait-options.ts";
 import { CONDITION, type ConditionalPutOptions, NEVER, stillBoundTo } from "../../store/write/put-condition.ts";
 import { badBody, badRequest, type HttpError } from "../http/http-error.ts";
 import { encodingOfType, parametersOf } from "../http/media-types.ts";
@@ -143,7 +144,7 @@ export async function putWhole(call: JobCall, body: Uint8Array): Promise<Stored>
   const { store, name } = call;
   const options = putOptionsOf(call);
   const put = (value: unknown, replace = options.replace) =>
-    bindName(call, { ...options, replace }, options => store.putAsync(value, options));
+    bindName(call, { ...options, replace }, options => store.putAsync(value, { ...options, ...WITHOUT_COPY }));
   if (!hasRecords(call)) return await put(decoded(call, body));
   let exists = false;
   const update = async (change: Change) => {

@@ -8,7 +8,7 @@ import { deepEquals } from "../../runtime/values/values.ts";
 import { attachmentOf, refsOf, structuresOf, valuesOf } from "../../store/access.ts";
 import type { PutOptions } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
-import type { WaitOptions } from "../../store/wait/wait-options.ts";
+import { type WaitOptions, WITHOUT_COPY } from "../../store/wait/wait-options.ts";
 import { bufferStart, MAX_VIEW_BYTES, type MessageLayout } from "../../store/write/drafts.ts";
 import type { SavedEntries } from "../caches/saved-entries.ts";
 import type { Pace } from "../format/pace.ts";
@@ -237,7 +237,7 @@ export class ObjectLoader implements Disposable {
   }
 
   async #putMessage(message: EncodedValue, options: PutOptions): Promise<ObjectRef> {
-    return await this.#store.putAsync(message, { ...options, ...this.#wait() });
+    return await this.#store.putAsync(message, { ...options, ...this.#wait(), ...WITHOUT_COPY });
   }
 
   async #putInPlace(message: MessageLayout, options: PutOptions): Promise<ObjectRef> {

@@ -6,7 +6,7 @@ import { isInProcess } from "../../native/backend.ts";
 import { Code } from "../../native/code.ts";
 import { isOutOfSpace } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
-import { isRef, type ObjectRef } from "../../object/ref.ts";
+import { holdRefs, isRef, type ObjectRef } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { areRefs, formatTarget, type Target, targetOf } from "../target.ts";
 import { GET_SYNC_TIMEOUT_MS } from "../timeouts.ts";
@@ -85,34 +85,49 @@ export class PendingReads {
     const values: unknown[] = [];
     const read = this.#pendingRead(target, 0, resolver);
     const poll = () => this.#attempt(read, values);
+    const ref = isRef(target) ? target : undefined;
+    // Like `holdRefs`, without its allocations: every call of a task or an actor may wait here.
+    ref?.beginHold();
     this.#unfinished.add(read);
     try {
       await this.#waits.until(poll, options, () => this.#timedOut(read.target));
     } catch (error) {
-      return this.retry(error, options, () => this.get(target, options, resolver));
+      return this.retry(error, [target], options, () => this.get(target, options, resolver));
     } finally {
       this.#unfinished.delete(read);
       read.restore.end();
+      ref?.endHold();
     }
     return values[0];
   }
 
   /** Reads a list of targets. Those already available are read in as few native calls as possible. */
-  async getMany(targets: readonly Target[], options: WaitOptions | undefined): Promise<unknown[]> {
+  async getMany(list: readonly Target[], options: WaitOptions | undefined): Promise<unknown[]> {
+    // Copy the list, because the caller may modify it before a retry.
+    const targets = list.slice();
+    using holds = new DisposableStack();
     try {
       const { values, absent } = this.#resolver.resolveMany(targets, ReadMode.IN_MEMORY);
+      if (absent.length === 0) return values;
+      holds.use(holdRefs(targets));
       const pending = absent.map(i => this.#pendingRead(targets[i]!, i));
-      if (pending.length > 0) await this.#complete(pending, values, options);
+      await this.#complete(pending, values, options);
       return values;
     } catch (error) {
-      return this.retry(error, options, () => this.getMany(targets, options));
+      return this.retry(error, targets, options, () => this.getMany(targets, options));
     }
   }
 
   /** Repeats a read that has failed, if it needs a module that must be imported asynchronously. */
-  retry<T>(error: unknown, options: WaitOptions | undefined, read: () => Promise<T>): Promise<T> {
+  async retry<T>(
+    error: unknown,
+    targets: readonly unknown[],
+    options: WaitOptions | undefined,
+    read: () => Promise<T>,
+  ): Promise<T> {
+    using _ = holdRefs(targets);
     const what = "importing the module of a class";
-    return retryAfterImport(error, read, importing => {
+    return await retryAfterImport(error, read, importing => {
       const imported = within(importing, what, options ?? {}, now() + timeoutOf(options), this.#segment.name);
       this.#importCount++;
       return imported.finally(() => this.#importCount--);
@@ -168,6 +183,7 @@ export class PendingReads {
     const watched = areRefs(given) ? given : targets.map(target => targetOf(target));
     const pending = this.#readiness.pendingOf(watched);
     if (targets.length - pending.length >= count || timeoutMs === 0) return splitAt(targets, watched, pending);
+    using _ = holdRefs(targets);
     const parts: Target[][] = [];
     let readyCount = targets.length - pending.length;
     const pollPart = (part: Target[]) => {

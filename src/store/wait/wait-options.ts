@@ -29,8 +29,15 @@ export const RENEWS = Symbol("renews");
 /** The key of an internal option for a call's arguments or result: a wait for space may end with `Overflow`. */
 export const OVERFLOWS = Symbol("overflows");
 
+/** The key of an internal option: the caller leaves the value's buffers unchanged, so a put that waits needs no copy. */
+export const KEEPS_BUFFERS = Symbol("keepsBuffers");
+
+/** Spread this into the options of a `putAsync` whose buffers only the library can reach. */
+export const WITHOUT_COPY: SpaceOptions = { [KEEPS_BUFFERS]: true };
+
 /** The options of a wait for space. */
 export interface SpaceOptions extends WaitOptions {
+  readonly [KEEPS_BUFFERS]?: boolean;
   readonly [RENEWS]?: boolean;
   readonly [OVERFLOWS]?: boolean | undefined;
 }

@@ -1,4 +1,4 @@
-import { InvalidArgumentError, TableFullError } from "../../base/errors.ts";
+import { TableFullError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import { isFull, isOutOfSpace, lacksRoom } from "../../native/failure.ts";
 import { withBriefLockWaits, withNormalLockWaits } from "../../native/lock-waits.ts";
@@ -6,7 +6,7 @@ import type { Segment } from "../../native/segment.ts";
 import { privateCopy } from "../../object/encoded.ts";
 import { type EncodedObject, type EncodedValue, Items, payloadBytes, SmallItem } from "../../object/item.ts";
 import { releaseParts } from "../../object/parts.ts";
-import { isRef, type ObjectRef } from "../../object/ref.ts";
+import { holdRefs, isRef, type ObjectRef } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { nameOfBytes } from "../name.ts";
 import type { PutOptions } from "../options.ts";
@@ -48,7 +48,7 @@ export class ObjectWriter {
    * Gives a value refs and parts of its own, so that a deferred put depends on no ref or lease of the caller. Returns the
    * refs to release afterwards. An object that is freed from now on doesn't fail the put, as if that were done already.
    */
-  own(value: EncodedValue): ObjectRef[] {
+  own(value: EncodedValue, keepsParts = false): ObjectRef[] {
     const retained: ObjectRef[] = [];
     if (value.references.length === 0) return retained;
     value.references = value.references.map(ref => {
@@ -59,7 +59,7 @@ export class ObjectWriter {
       retained.push(own);
       return own;
     });
-    if (value.parts !== undefined) this.parts.own(value, retained);
+    if (value.parts !== undefined) this.parts.own(value, retained, keepsParts);
     return retained;
   }
 
@@ -199,11 +199,8 @@ export class ObjectWriter {
   // Tries to store an object at once, and then whenever the lock or space becomes free. Its parts must be stored.
   async #retryAsync(object: EncodedObject, { options, deadline, keepsBuffers }: AsyncPut): Promise<ObjectRef> {
     const { segment, refs, reclaimer, lock } = this.#deps;
-    const lengths = object.buffers.map(buffer => buffer.byteLength);
     let items!: Items;
-    // Read the buffers' addresses again on each attempt, because the caller may change its arrays in between.
     const attempt = (onDisk = false) => {
-      if (object.buffers.some((buffer, i) => buffer.byteLength !== lengths[i])) throw bufferChangedError(segment.name);
       items = new Items([object]);
       items.setOnDisk(onDisk);
       return putItems(segment, items.words, 1, options[CONDITION]?.());
@@ -216,12 +213,14 @@ export class ObjectWriter {
       object.inband = object.inband.slice();
       if (!keepsBuffers) object.buffers = object.buffers.map(privateCopy);
     }
+    // `own` would need the lock.
+    using _held = awaitsLock ? holdRefs(object.references) : undefined;
     if (awaitsLock) code = await this.#awaitLock(attempt, options, deadline);
     if (isOutOfSpace(code)) {
       // While an update waits, other puts must not take the space of the version that it is based on.
       using _ = withNormalLockWaits(() => holdPrevious(refs, options[CONDITION]?.()));
       using retained = new DisposableStack();
-      if (!keepsBuffers) for (const ref of this.own(object)) retained.use(ref);
+      if (!keepsBuffers) for (const ref of withNormalLockWaits(() => this.own(object))) retained.use(ref);
       const timeout = Math.max(0, deadline - now());
       code = await reclaimer.reclaimAsync(attempt, payloadBytes(object), { ...options, timeout });
     }
@@ -257,11 +256,6 @@ export class ObjectWriter {
 export function objectOf(segment: Segment, encoded: number | EncodedValue, flags: number): EncodedObject {
   if (typeof encoded !== "number") return { ...encoded, flags };
   return { inband: segment.data.subarray(0, encoded), buffers: [], references: [], flags };
-}
-
-function bufferChangedError(store: string): Error {
-  const what = "a buffer of the value was transferred or resized while putAsync waited for space";
-  return new InvalidArgumentError(what, { store }, "do not modify the value until the promise settles");
 }
 
 function failedName(objects: readonly EncodedObject[], items: Items): string | undefined {

@@ -11,7 +11,14 @@ import type { BareRef } from "../../object/bare-ref.ts";
 import { privateCopy } from "../../object/encoded.ts";
 import { type EncodedObject, type EncodedValue, Items, payloadBytes } from "../../object/item.ts";
 import { BUFFER_THRESHOLD } from "../../object/object-encoder.ts";
-import { addLocation, lastingLocationOf, locationsOf, releaseParts, shareLocations } from "../../object/parts.ts";
+import {
+  addLocation,
+  isRevocable,
+  lastingLocationOf,
+  locationsOf,
+  releaseParts,
+  shareLocations,
+} from "../../object/parts.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { holderRows } from "../admin/holders.ts";
@@ -30,7 +37,7 @@ const FAST_UPDATE_BYTES = 2 ** 20;
 
 /** Stores each part as an object. These are methods of `ObjectWriter`, which creates the `PartWriter`. */
 interface ObjectSink {
-  own(value: EncodedValue): ObjectRef[];
+  own(value: EncodedValue, keepsParts?: boolean): ObjectRef[];
   write(objects: readonly EncodedObject[]): Items;
   tryWrite(object: EncodedObject): ObjectRef | undefined;
   writeAsync(object: EncodedObject, put: AsyncPut): Promise<{ readonly ref: ObjectRef }>;
@@ -65,7 +72,7 @@ export class PartWriter {
   async writeAsync(object: EncodedObject, put: AsyncPut): Promise<void> {
     if (!put.keepsBuffers) {
       object.buffers = object.buffers.map(privateCopy);
-      object.parts = [...object.parts!, ...this.#objects.own(object)];
+      object.parts = [...object.parts!, ...this.#objects.own(object, put.keepsParts)];
     }
     const options = { signal: put.options.signal, [OVERFLOWS]: put.options[OVERFLOWS] };
     const partPut: AsyncPut = { options, deadline: put.deadline, keepsBuffers: true };
@@ -84,10 +91,13 @@ export class PartWriter {
     }
   }
 
-  /** Replaces each part with a ref if the store has it, which is added to `retained`, and otherwise with a copy. */
-  own(value: EncodedValue, retained: ObjectRef[]): void {
+  /**
+   * Replaces each part with a ref if the store has it, which is added to `retained`, and otherwise with a copy. See
+   * `AsyncPut` for `keepsParts`.
+   */
+  own(value: EncodedValue, retained: ObjectRef[], keepsParts: boolean): void {
     const table = value.references.map((part: object) => {
-      if (!(part instanceof Part)) return part;
+      if (!(part instanceof Part) || (keepsParts && !part.sources.some(isRevocable))) return part;
       const pieces = part.split().map(piece => {
         const ref = this.#find(piece.stored);
         if (ref !== undefined) retained.push(ref);

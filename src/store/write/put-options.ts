@@ -11,6 +11,8 @@ export interface AsyncPut {
   readonly deadline: number;
   /** Whether the caller leaves the value's buffers unchanged. If not, they are copied before the put waits. */
   readonly keepsBuffers: boolean;
+  /** Whether the value's collections stay readable, unless a lease or `retireAfter` ends. Default: false. */
+  readonly keepsParts?: boolean;
 }
 
 const utf8 = new TextEncoder();

@@ -11,13 +11,13 @@ import { type EncodedObject, type EncodedValue, payloadBytes, SmallItem } from "
 import { MessageMemory } from "../../object/message-memory.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
 import type { Keep } from "../../object/object-encoder.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { holdRefs, type ObjectRef } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
 import type { DroppedRefs } from "../space/dropped-refs.ts";
 import type { SpaceReclaimer } from "../space/space-reclaimer.ts";
-import { checkSignal, type SpaceOptions, timeoutOf, within } from "../wait/wait-options.ts";
+import { checkSignal, KEEPS_BUFFERS, type SpaceOptions, timeoutOf, within } from "../wait/wait-options.ts";
 import { type MeasuredObject, type ObjectWriter, objectOf } from "./object-writer.ts";
 import type { PutCondition } from "./put-condition.ts";
 import { type AsyncPut, flagsOf, nameOf } from "./put-options.ts";
@@ -39,6 +39,12 @@ export type PutMode = "wait" | "block" | "copy";
 export interface PutWhenFitsOptions extends SpaceOptions {
   /** Allows a `BareRef` to be returned for a small object. */
   readonly isBare?: boolean;
+}
+
+/** A value whose Blobs are being read, and the refs in it. */
+interface AwaitedBlobs {
+  readonly reading: Promise<EncodedObject>;
+  readonly references: readonly ObjectRef[];
 }
 
 /**
@@ -161,15 +167,20 @@ export class Writer {
     return this.#memory.use(() => this.#write(Array.from(values, encode)));
   }
 
-  /** Reads the value's Blobs, then stores it. With `keepsBuffers`, its buffers must not change until the promise settles. */
-  async putAsync(value: unknown, options: AsyncPut["options"], keepsBuffers = true): Promise<MeasuredObject> {
-    const put: AsyncPut = { options, deadline: now() + timeoutOf(options), keepsBuffers };
+  /**
+   * Stores the value as it is now, with the contents of its Blobs. `isOwn` is false for a value that the library passes
+   * on, such as one that a task yields: the leases of its collections may end, and its ref is not the application's.
+   */
+  async putAsync(value: unknown, options: AsyncPut["options"], isOwn = true): Promise<MeasuredObject> {
+    const keepsBuffers = options[KEEPS_BUFFERS] === true;
+    const put: AsyncPut = { options, deadline: now() + timeoutOf(options), keepsBuffers, keepsParts: isOwn };
     checkSignal(options, this.#segment.name);
     const encoding = this.#encodeWithBlobs(value, put);
     // Without Blobs, the encoding is in scratch memory that the next call reuses, so write it before any await.
-    const object = encoding instanceof Promise ? await encoding : encoding;
+    using _ = "reading" in encoding ? holdRefs(encoding.references) : undefined;
+    const object = "reading" in encoding ? await encoding.reading : encoding;
     const stored = await this.#objects.writeAsync(object, put);
-    if (!keepsBuffers) return stored;
+    if (!isOwn) return stored;
     this.#reclaimer.reuse.created(object.flags, stored.bytes);
     if (stored.bytes >= MIN_AWAITED_BYTES) await this.#reclaimer.reuse.wait(stored.bytes);
     return stored;
@@ -209,21 +220,25 @@ export class Writer {
     return this.#codec.encoder.encode(value, flagsOf(options), nameOf(options), blobs, keep, options?.identity);
   }
 
-  // Returns a promise only if the value has Blobs. It is then encoded a second time, once they have been read.
-  #encodeWithBlobs(value: unknown, put: AsyncPut): EncodedObject | Promise<EncodedObject> {
+  // A value with Blobs is encoded a second time, once they have been read.
+  #encodeWithBlobs(value: unknown, put: AsyncPut): EncodedObject | AwaitedBlobs {
     const { options, deadline, keepsBuffers } = put;
     const blobs = new Blobs();
     let keep: Keep | undefined = message => message;
+    let references!: EncodedObject["references"];
     const encode = (value: unknown) => {
-      if (this.#codec.busy) return this.#codec.reentrant(() => this.#encode(value, options, blobs));
-      const object = this.#encode(value, options, blobs, keep);
+      const object = this.#codec.busy
+        ? this.#codec.reentrant(() => this.#encode(value, options, blobs))
+        : this.#encode(value, options, blobs, keep);
+      references = object.references;
       // Only the first encoding may stay in scratch memory. Other calls could overwrite a later one before its put.
       keep = undefined;
       return object;
     };
     const read = (reading: Promise<void>) =>
       within(reading, "reading its Blobs", options, deadline, this.#segment.name);
-    return blobs.run(value, encode, { ...this.#codec.cloneOptions, keepsBuffers }, read);
+    const encoded = blobs.run(value, encode, { ...this.#codec.cloneOptions, keepsBuffers }, read);
+    return encoded instanceof Promise ? { reading: encoded, references } : encoded;
   }
 }
 
