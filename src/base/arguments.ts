@@ -76,19 +76,27 @@ export function isCount(value: unknown): value is number {
  *
  * @param example valid options, for the error message
  * @param names an `OptionNames`
- * @param isCallback whether the caller may be a callback of `map`, as in `values.map(encode)`, which passes an index
+ * @param allowsIndex whether a number is taken for the index that `values.map(encode)` passes
  * @throws InvalidArgumentError
  */
 export function checkOptions(
   options: unknown,
   example: string,
   names: { check(options: object): void },
-  isCallback = false,
+  allowsIndex = false,
 ): void {
   if (options === undefined || options === null) return;
   if (typeof options === "object" && !(Symbol.iterator in options)) names.check(options);
-  else if (!(isCallback && isCount(options)))
+  else if (!(allowsIndex && isCount(options)))
     throw new InvalidArgumentError(`the options are ${showValue(options)}`, {}, `pass an object such as ${example}`);
+}
+
+/**
+ * Whether a function's third argument shows that `map`, `forEach` or the like has called it. The second is then an index
+ * or a key, which must not be taken for options. Without a third, a number stays an error: it may be meant as a timeout.
+ */
+export function isCallback(third: unknown): boolean {
+  return typeof third === "object" && third !== null && "forEach" in third;
 }
 
 /**
@@ -98,7 +106,7 @@ export function checkOptions(
  * @throws InvalidArgumentError
  */
 export function checkNoExtra(call: string, extra: readonly unknown[], advice: string): void {
-  if (extra[0] !== undefined && typeof extra[1] !== "object")
+  if (extra[0] !== undefined && !isCallback(extra[1]))
     throw new InvalidArgumentError(`${call} has no parameter for ${showValue(extra[0])}`, {}, advice);
 }
 

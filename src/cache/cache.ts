@@ -3,6 +3,7 @@ import {
   checkNoExtra,
   checkOptions,
   checkString,
+  isCallback,
   showValue,
   throwPrivateConstructor,
 } from "../base/arguments.ts";
@@ -137,7 +138,9 @@ export class Cache<T = unknown> implements Disposable {
    * using cache = Cache.open<string>("pages", { ttl: "1m" });
    * ```
    */
-  static open<T = unknown>(name: string, options?: CacheOptions<T>): Cache<T> {
+  static open<T = unknown>(name: string, options?: CacheOptions<T>): Cache<T>;
+  static open<T = unknown>(name: string, options?: CacheOptions<T>, list?: unknown): Cache<T> {
+    if (isCallback(list)) options = undefined;
     checkOptions(options, '{ capacity: "256MiB", ttl: "1m" }', OPEN_OPTION_NAMES);
     const settings = options ?? {};
     const { decoded = "fresh", decodedBytes = 32 * 2 ** 20 } = settings;
@@ -161,7 +164,9 @@ export class Cache<T = unknown> implements Disposable {
    * Cache.destroy("pages");
    * ```
    */
-  static destroy(name: string, options?: { directory?: string }): void {
+  static destroy(name: string, options?: { directory?: string }): void;
+  static destroy(name: string, options?: { directory?: string }, list?: unknown): void {
+    if (isCallback(list)) options = undefined;
     checkOptions(options, '{ directory: "/run/team" }', DESTROY_OPTION_NAMES);
     Store.destroy(storeNameOf(name), { directory: options?.directory });
   }

@@ -3,6 +3,7 @@ import {
   checkInteger,
   checkNoExtra,
   checkOptions,
+  isCallback,
   showValue,
   throwPrivateConstructor,
 } from "../base/arguments.ts";
@@ -179,7 +180,9 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
    * StoreFullError, AbortedError.
    * @example `await jobs.send({ id: 1 }, { timeout: 1000 });`
    */
-  send(value: T, options?: WaitOptions & DelayOptions): Promise<void> {
+  send(value: T, options?: WaitOptions & DelayOptions): Promise<void>;
+  send(value: T, options?: WaitOptions & DelayOptions, list?: unknown): Promise<void> {
+    if (isCallback(list)) options = undefined;
     try {
       this.#open();
       checkSendOptions(options);
@@ -195,7 +198,9 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
    * @throws (rejects) as `send`. The messages before the one that failed have been sent.
    * @example `await jobs.sendMany([{ id: 1 }, { id: 2 }]);`
    */
-  sendMany(values: readonly T[], options?: WaitOptions & DelayOptions): Promise<void> {
+  sendMany(values: readonly T[], options?: WaitOptions & DelayOptions): Promise<void>;
+  sendMany(values: readonly T[], options?: WaitOptions & DelayOptions, list?: unknown): Promise<void> {
+    if (isCallback(list)) options = undefined;
     try {
       this.#open();
       checkSendOptions(options);
@@ -216,7 +221,8 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   trySend(value: T, options?: DelayOptions): boolean;
   trySend(value: T, options?: DelayOptions, list?: unknown): boolean {
     this.#open();
-    checkOptions(options, '{ delay: "5s" }', TRY_SEND_OPTION_NAMES, list !== undefined);
+    if (isCallback(list)) options = undefined;
+    checkOptions(options, '{ delay: "5s" }', TRY_SEND_OPTION_NAMES);
     return this.#outbox.trySend(value, this.#delayOf(options));
   }
 
@@ -265,7 +271,9 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
    * @throws (rejects) AbortedError; InvalidArgumentError; the errors of `Channel.open` for `deadLetter`.
    * @example `await jobs.each(async job => work(job), { concurrency: 4, maxAttempts: 5, deadLetter: "failed" });`
    */
-  each(work: (value: T, job: Job<T>) => unknown, options?: EachOptions): Consumer {
+  each(work: (value: T, job: Job<T>) => unknown, options?: EachOptions): Consumer;
+  each(work: (value: T, job: Job<T>) => unknown, options?: EachOptions, list?: unknown): Consumer {
+    if (isCallback(list)) options = undefined;
     try {
       checkOptions(options, "{ concurrency: 4 }", EACH_OPTION_NAMES);
       const { concurrency = 1, signal, onError } = options ?? {};

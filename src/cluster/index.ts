@@ -1,6 +1,6 @@
 /** Cluster client: read objects stored on other machines as if they were local. */
 
-import { checkOptions, checkString, showValue } from "../base/arguments.ts";
+import { checkOptions, checkString, isCallback, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError, NodeUnavailableError } from "../base/errors.ts";
 import { checkShared } from "../native/backend.ts";
 import { isGone } from "../native/failure.ts";
@@ -57,7 +57,8 @@ export class NodeConnection implements Disposable {
    */
   get<T = unknown>(target: Target<T>, options?: ClusterGetOptions): Promise<T>;
   get<T = unknown>(targets: readonly Target<T>[], options?: ClusterGetOptions): Promise<T[]>;
-  get<T>(target: Target<T> | readonly Target<T>[], options?: ClusterGetOptions): Promise<unknown> {
+  get<T>(target: Target<T> | readonly Target<T>[], options?: ClusterGetOptions, list?: unknown): Promise<unknown> {
+    if (isCallback(list)) options = undefined;
     return this.store.get(target, options);
   }
 
@@ -134,7 +135,9 @@ export class NodeConnection implements Disposable {
  * console.table(await here.nodes());
  * ```
  */
-export async function connect(store: string, options: ConnectOptions = {}): Promise<NodeConnection> {
+export function connect(store: string, options?: ConnectOptions): Promise<NodeConnection>;
+export async function connect(store: string, options: ConnectOptions = {}, list?: unknown): Promise<NodeConnection> {
+  if (isCallback(list)) options = {};
   checkShared("a node of a cluster");
   options ??= {};
   checkOptions(options, "{ socket: path }", CONNECT_OPTION_NAMES);

@@ -1,5 +1,5 @@
 import type { InspectOptions } from "node:util";
-import { wrongType } from "../base/arguments.ts";
+import { isCallback, wrongType } from "../base/arguments.ts";
 import { DECODES_LAZILY, REDUCE, VIEW_FIELDS, type ViewFields } from "../codec/classes/serializers.ts";
 import type { EncodeContext } from "../codec/context.ts";
 import type { DecoderOptions } from "../codec/decoder.ts";
@@ -81,7 +81,8 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
     object: Readonly<Record<K, V>> & { [Symbol.iterator]?: never; [Symbol.toStringTag]?: never },
     options?: CollectionOptions,
   ): SharedMap<string, V>;
-  static from(source: unknown, options?: CollectionOptions): SharedMap {
+  static from(source: unknown, options?: CollectionOptions, list?: unknown): SharedMap {
+    if (isCallback(list)) options = undefined;
     const sorted = isSorted(options);
     const builder = new Builder();
     for (const entry of iterable(entriesOf(source))) builder.addEntry(entry);
@@ -102,7 +103,8 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
     entries: Stream<readonly [K, V]>,
     options?: CollectionOptions,
   ): Promise<SharedMap<K, V>>;
-  static async fromAsync(entries: unknown, options?: CollectionOptions): Promise<SharedMap> {
+  static async fromAsync(entries: unknown, options?: CollectionOptions, list?: unknown): Promise<SharedMap> {
+    if (isCallback(list)) options = undefined;
     const sorted = isSorted(options);
     const builder = new Builder();
     for await (const entry of asyncIterable(entriesOf(entries))) builder.addEntry(entry);
@@ -232,8 +234,8 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
    */
   withPrefix(prefix: string | readonly ScalarKey[], options?: RangeOptions): MapIterator<[K, V]>;
   withPrefix(prefix: string | readonly ScalarKey[], options?: RangeOptions, list?: unknown): MapIterator<[K, V]> {
-    // As a callback of `map`, it gets an index and the array.
-    return this.#within(prefixSpan(this.#entries, prefix, "withPrefix"), list === undefined ? options : undefined);
+    if (isCallback(list)) options = undefined;
+    return this.#within(prefixSpan(this.#entries, prefix, "withPrefix"), options);
   }
 
   /**

@@ -1,5 +1,5 @@
 import type { InspectOptions } from "node:util";
-import { wrongType } from "../base/arguments.ts";
+import { isCallback, wrongType } from "../base/arguments.ts";
 import { DECODES_LAZILY, REDUCE, VIEW_FIELDS, type ViewFields } from "../codec/classes/serializers.ts";
 import type { EncodeContext } from "../codec/context.ts";
 import type { DecoderOptions } from "../codec/decoder.ts";
@@ -72,7 +72,8 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
   ): SharedSet<K & ScalarKey>;
   // For array keys. Scalars need the overload above, or `from([2, 3]).has(4)` would fail on inferred literal types.
   static from<K extends Key | TupleHint>(members: Iterable<K>, options?: CollectionOptions): SharedSet<K>;
-  static from(members: unknown, options?: CollectionOptions): SharedSet {
+  static from(members: unknown, options?: CollectionOptions, list?: unknown): SharedSet {
+    if (isCallback(list)) options = undefined;
     const sorted = isSorted(options);
     const builder = new Builder();
     for (const member of iterable(members)) builder.addKey(member);
@@ -90,7 +91,8 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
     options?: CollectionOptions,
   ): Promise<SharedSet<K & ScalarKey>>;
   static fromAsync<K extends Key | TupleHint>(members: Stream<K>, options?: CollectionOptions): Promise<SharedSet<K>>;
-  static async fromAsync(members: unknown, options?: CollectionOptions): Promise<SharedSet> {
+  static async fromAsync(members: unknown, options?: CollectionOptions, list?: unknown): Promise<SharedSet> {
+    if (isCallback(list)) options = undefined;
     const sorted = isSorted(options);
     const builder = new Builder();
     for await (const member of asyncIterable(members)) builder.addKey(member);
@@ -201,8 +203,8 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    */
   withPrefix(prefix: string | readonly ScalarKey[], options?: RangeOptions): SetIterator<K>;
   withPrefix(prefix: string | readonly ScalarKey[], options?: RangeOptions, list?: unknown): SetIterator<K> {
-    // As a callback of `map`, it gets an index and the array.
-    return this.#within(prefixSpan(this.#entries, prefix, "withPrefix"), list === undefined ? options : undefined);
+    if (isCallback(list)) options = undefined;
+    return this.#within(prefixSpan(this.#entries, prefix, "withPrefix"), options);
   }
 
   /**

@@ -1,4 +1,4 @@
-import { checkNoExtra, checkOptions, showValue, throwPrivateConstructor } from "../base/arguments.ts";
+import { checkNoExtra, checkOptions, isCallback, showValue, throwPrivateConstructor } from "../base/arguments.ts";
 import { type HolderSummary, InvalidArgumentError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
@@ -153,7 +153,8 @@ export class Store implements Disposable {
    */
   static open(name: string, options?: OpenOptions): Store;
   static open(name: string, options?: OpenOptions, list?: unknown): Store {
-    checkOptions(options, '{ capacity: "64MiB" }', STORE_OPTION_NAMES, list !== undefined);
+    if (isCallback(list)) options = undefined;
+    checkOptions(options, '{ capacity: "64MiB" }', STORE_OPTION_NAMES);
     return Store.#open(name, options ?? {}, options?.code === true ? "code" : "values");
   }
 
@@ -199,7 +200,8 @@ export class Store implements Disposable {
    */
   static destroy(name: string, options?: { directory?: string }): void;
   static destroy(name: string, options?: { directory?: string }, list?: unknown): void {
-    checkOptions(options, DIRECTORY_OPTIONS, DESTROY_OPTION_NAMES, list !== undefined);
+    if (isCallback(list)) options = undefined;
+    checkOptions(options, DIRECTORY_OPTIONS, DESTROY_OPTION_NAMES);
     Segment.destroy(directoryOf(options), checkStoreName(name));
   }
 
@@ -239,7 +241,8 @@ export class Store implements Disposable {
    */
   put<T>(value: T, options?: PutOptions): ObjectRef<T>;
   put<T>(value: T, options?: PutOptions, list?: unknown): ObjectRef<T> {
-    if (options !== undefined) checkOptions(options, PUT_OPTIONS, PUT_OPTION_NAMES, list !== undefined);
+    if (isCallback(list)) options = undefined;
+    if (options !== undefined) checkOptions(options, PUT_OPTIONS, PUT_OPTION_NAMES);
     const ref = this.#writer.put(value, options ?? undefined);
     this.#callSites?.recordCaller(localText(ref), this.put);
     return ref as ObjectRef<T>;
@@ -260,7 +263,8 @@ export class Store implements Disposable {
     options?: Omit<PutOptions, "name"> & { names?: readonly (string | undefined)[] },
     list?: unknown,
   ): ObjectRef<T>[] {
-    checkOptions(options, '{ names: ["x", "y"] }', PUT_MANY_OPTION_NAMES, list !== undefined);
+    if (isCallback(list)) options = undefined;
+    checkOptions(options, '{ names: ["x", "y"] }', PUT_MANY_OPTION_NAMES);
     const { names = [], ...rest } = options ?? {};
     if (names !== null && !Array.isArray(names))
       throw new InvalidArgumentError(`names is ${showValue(names)}`, {}, "pass an array with one name per value");
@@ -285,7 +289,8 @@ export class Store implements Disposable {
   putAsync<T>(value: T, options?: PutOptions & PublishOptions & WaitOptions): Promise<ObjectRef<T>>;
   putAsync<T>(value: T, options?: PutOptions & PublishOptions & WaitOptions, list?: unknown): Promise<ObjectRef<T>> {
     try {
-      checkOptions(options, PUT_OPTIONS, PUT_ASYNC_OPTION_NAMES, list !== undefined);
+      if (isCallback(list)) options = undefined;
+      checkOptions(options, PUT_OPTIONS, PUT_ASYNC_OPTION_NAMES);
       const own = withSpaceTimeout(options, PUT_ASYNC_TIMEOUT_MS);
       const site = this.#callSites && callerOf(this.putAsync);
       const names = this.#internals.clusterNamesFor(options);
@@ -420,9 +425,10 @@ export class Store implements Disposable {
   get<T>(targets: readonly Target<T>[], options?: WaitOptions & GetOptions): Promise<T[]>;
   get<const R extends Target | readonly Target[]>(target: R, options?: WaitOptions & GetOptions): Promise<ValueOf<R>>;
   get(target: Target | readonly Target[], options?: GetOptions, list?: unknown): Promise<unknown> {
+    if (isCallback(list)) options = undefined;
     try {
       if (options !== undefined) {
-        checkOptions(options, WAIT_OPTIONS, GET_OPTION_NAMES, list !== undefined);
+        checkOptions(options, WAIT_OPTIONS, GET_OPTION_NAMES);
         // An invalid timeout must also fail if the object is there.
         timeoutOf(options);
         checkSignal(options, this.name);
@@ -455,7 +461,8 @@ export class Store implements Disposable {
   getSync<T>(targets: readonly Target<T>[], options?: GetSyncOptions): T[];
   getSync<const R extends Target | readonly Target[]>(target: R, options?: GetSyncOptions): ValueOf<R>;
   getSync(target: Target | readonly Target[], options?: GetSyncOptions, list?: unknown): unknown {
-    if (options !== undefined) checkOptions(options, WAIT_OPTIONS, GET_SYNC_OPTION_NAMES, list !== undefined);
+    if (isCallback(list)) options = undefined;
+    if (options !== undefined) checkOptions(options, WAIT_OPTIONS, GET_SYNC_OPTION_NAMES);
     try {
       return Array.isArray(target)
         ? this.#internals.pendingReads.getSyncMany(target, options)
@@ -503,7 +510,9 @@ export class Store implements Disposable {
    * for await (const { rows } of store.follow<{ rows: Float64Array }>("features", { signal: AbortSignal.timeout(10) })) console.log(rows.length);
    * ```
    */
-  follow<T = unknown>(name: string, options?: FollowOptions): Follower<T> {
+  follow<T = unknown>(name: string, options?: FollowOptions): Follower<T>;
+  follow<T = unknown>(name: string, options?: FollowOptions, list?: unknown): Follower<T> {
+    if (isCallback(list)) options = undefined;
     checkOptions(options, '{ whenUnbound: "end" }', FOLLOW_OPTION_NAMES);
     return endedByReload(
       this.#following.follow(name, options, this.#internals.clusterNamesFor(options)) as Follower<T>,
@@ -524,7 +533,8 @@ export class Store implements Disposable {
    */
   current<T = unknown>(name: string, options?: CurrentOptions): Current<T>;
   current<T = unknown>(name: string, options?: CurrentOptions, list?: unknown): Current<T> {
-    if (options !== undefined) checkOptions(options, "{ anywhere: true }", CURRENT_OPTION_NAMES, list !== undefined);
+    if (isCallback(list)) options = undefined;
+    if (options !== undefined) checkOptions(options, "{ anywhere: true }", CURRENT_OPTION_NAMES);
     return this.#following.current(name, options, this.#internals.clusterNamesFor(options)) as Current<T>;
   }
 
@@ -552,7 +562,8 @@ export class Store implements Disposable {
     options?: WaitOptions & { count?: number },
     list?: unknown,
   ): Promise<{ ready: R[]; pending: R[] }> {
-    checkOptions(options, WAIT_OPTIONS, WAIT_OPTION_NAMES, list !== undefined);
+    if (isCallback(list)) options = undefined;
+    checkOptions(options, WAIT_OPTIONS, WAIT_OPTION_NAMES);
     try {
       return await this.#internals.pendingReads.wait(targets, options);
     } catch (error) {
@@ -592,7 +603,8 @@ export class Store implements Disposable {
    */
   parse<T = unknown>(text: string, options?: { adopt?: boolean }): ObjectRef<T>;
   parse<T = unknown>(text: string, options?: { adopt?: boolean }, list?: unknown): ObjectRef<T> {
-    checkOptions(options, "{ adopt: true }", PARSE_OPTION_NAMES, list !== undefined);
+    if (isCallback(list)) options = undefined;
+    checkOptions(options, "{ adopt: true }", PARSE_OPTION_NAMES);
     const ref = options?.adopt ? this.#internals.exports.adopt(text) : this.#refs.bind(ObjectRef.parse(text));
     return ref as ObjectRef<T>;
   }

@@ -1,4 +1,4 @@
-import { checkOptions, showValue } from "../base/arguments.ts";
+import { checkOptions, isCallback, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError, StoreFullError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
@@ -113,8 +113,9 @@ export class RateLimiter {
    * StoreFullError if the limiter has had no room to grow, and cannot tell whether the use is within the limit.
    * @example `if (!limiter.take(user).ok) throw new Error("Too many requests.");`
    */
-  take(key: string, uses = 1): RateLimit {
-    return this.#resultOf(this.#call(LimitAction.TAKE, key, uses));
+  take(key: string, uses?: number): RateLimit;
+  take(key: string, uses = 1, list?: unknown): RateLimit {
+    return this.#resultOf(this.#call(LimitAction.TAKE, key, isCallback(list) ? 1 : uses));
   }
 
   /**
@@ -124,8 +125,9 @@ export class RateLimiter {
    * @throws InvalidArgumentError and StoreFullError, as for `take`.
    * @example `const { ok, remaining } = limiter.peek(user);`
    */
-  peek(key: string, uses = 1): RateLimit {
-    return this.#resultOf(this.#call(LimitAction.PEEK, key, uses));
+  peek(key: string, uses?: number): RateLimit;
+  peek(key: string, uses = 1, list?: unknown): RateLimit {
+    return this.#resultOf(this.#call(LimitAction.PEEK, key, isCallback(list) ? 1 : uses));
   }
 
   /**

@@ -1,6 +1,6 @@
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { checkInteger, checkOptions } from "../base/arguments.ts";
+import { checkInteger, checkOptions, isCallback } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { type Duration, wholeMsOption } from "../base/units/duration.ts";
@@ -206,7 +206,9 @@ export class Pool extends PoolClient implements AsyncDisposable {
    * @throws InvalidArgumentError for invalid options or when called in a worker; the errors of `Store.open`.
    * @example `await using pool = await Pool.open("images", { workers: 1, capacity: "64MiB" });`
    */
-  static async open(name: string, options: PoolOptions = {}): Promise<Pool> {
+  static open(name: string, options?: PoolOptions): Promise<Pool>;
+  static async open(name: string, options: PoolOptions = {}, list?: unknown): Promise<Pool> {
+    if (isCallback(list)) options = {};
     options ??= {};
     checkOptions(options, "{ workers: 8 }", OPEN_OPTION_NAMES);
     const { workers, queue, resources, maxTasksPerWorker, maxProcesses } = options;
@@ -253,7 +255,9 @@ export class Pool extends PoolClient implements AsyncDisposable {
    * console.log(await pool.run(double, 21)); // 42
    * ```
    */
-  static async connect(name: string, options: ConnectOptions = {}): Promise<ConnectedPool> {
+  static connect(name: string, options?: ConnectOptions): Promise<ConnectedPool>;
+  static async connect(name: string, options: ConnectOptions = {}, list?: unknown): Promise<ConnectedPool> {
+    if (isCallback(list)) options = {};
     if (isWorker) await stopReplay();
     checkNotWorker(name);
     checkShared("Pool.connect");

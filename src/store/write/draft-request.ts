@@ -1,4 +1,4 @@
-import { checkOptions } from "../../base/arguments.ts";
+import { checkOptions, isCallback } from "../../base/arguments.ts";
 import type { OptionNames } from "../../base/option-names.ts";
 import type { PutOptions } from "../options.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
@@ -20,7 +20,8 @@ export function parseDraftRequest(
   names: OptionNames,
 ): DraftRequest {
   const isLayout = typeof type === "object" && type !== null;
-  const given = ((isLayout ? length : options) ?? {}) as PutOptions & WaitOptions;
+  const layoutOptions = isCallback(options) ? undefined : length;
+  const given = ((isLayout ? layoutOptions : options) ?? {}) as PutOptions & WaitOptions;
   checkOptions(given, '{ name: "rows" }', names);
   const laidOut = isLayout ? layOut(type) : { type, length: length as number };
   return { type: laidOut.type as ViewFactory<never>, length: laidOut.length, options: given };

@@ -1,5 +1,5 @@
 import { basename } from "node:path";
-import { checkOptions, checkString, showValue, wrongType } from "../../base/arguments.ts";
+import { checkOptions, checkString, isCallback, showValue, wrongType } from "../../base/arguments.ts";
 import { backoffDelay } from "../../base/async/backoff.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
@@ -233,7 +233,8 @@ export class Actor<C extends ActorType> {
   lookup(name: string, options?: ActorPoolOptions): Promise<ActorProxy<InstanceType<C>>>;
   async lookup(name: string, options?: ActorPoolOptions, list?: unknown): Promise<ActorProxy<InstanceType<C>>> {
     checkString(name, "the actor's name");
-    checkOptions(options, "{ pool }", LOOKUP_OPTION_NAMES, list !== undefined);
+    if (isCallback(list)) options = undefined;
+    checkOptions(options, "{ pool }", LOOKUP_OPTION_NAMES);
     const pool = poolOf(options);
     const found = await pool.ask("findActor", name);
     if (found !== undefined) return this.#attach(pool, name, found);

@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
+import { isCallback } from "../../base/arguments.ts";
 import { race, whenAborted } from "../../base/async/race.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
@@ -456,7 +457,8 @@ export abstract class PoolClient implements TaskPool {
   get<T>(ref: ObjectRef<T>, options?: WaitOptions): Promise<T>;
   get<T>(refs: readonly ObjectRef<T>[], options?: WaitOptions): Promise<T[]>;
   get<const R extends ObjectRef | readonly ObjectRef[]>(refs: R, options?: WaitOptions): Promise<ValueOf<R>>;
-  get(refs: ObjectRef | readonly ObjectRef[], options?: WaitOptions): Promise<unknown> {
+  get(refs: ObjectRef | readonly ObjectRef[], options?: WaitOptions, list?: unknown): Promise<unknown> {
+    if (isCallback(list)) options = undefined;
     this.waits.hasFailed = false;
     return this.store.get(refs, options);
   }
@@ -522,7 +524,13 @@ export abstract class PoolClient implements TaskPool {
    * @throws (rejects) TimedOutError if no further ref becomes ready within `timeout`; AbortedError.
    * @example `for await (const done of pool.asCompleted(refs)) console.log(await pool.get(done));`
    */
-  asCompleted<T>(refs: Iterable<ObjectRef<T>>, options?: WaitOptions): AsyncGenerator<ObjectRef<T>, void> {
+  asCompleted<T>(refs: Iterable<ObjectRef<T>>, options?: WaitOptions): AsyncGenerator<ObjectRef<T>, void>;
+  asCompleted<T>(
+    refs: Iterable<ObjectRef<T>>,
+    options?: WaitOptions,
+    list?: unknown,
+  ): AsyncGenerator<ObjectRef<T>, void> {
+    if (isCallback(list)) options = undefined;
     return asCompleted(this.store, this.waits, refs, options);
   }
 
