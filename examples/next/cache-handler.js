@@ -82,7 +82,7 @@ function shareTags(store, prefix, empty) {
   };
   const shared = work => (lost === undefined ? attempt(work, giveUp) : undefined);
   tagsManifest.get = tag => {
-    const { byTag, others } = shared(() => tags.value) ?? { byTag: own, others: lost };
+    const { byTag, others } = shared(() => tags.value ?? giveUp()) ?? { byTag: own, others: lost };
     return byTag.get(prefix + tag) ?? others;
   };
   tagsManifest.set = (tag, state) => {

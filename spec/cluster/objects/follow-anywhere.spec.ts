@@ -54,6 +54,20 @@ test("current keeps up with many times the store's capacity, in order, and keeps
   expect(frame.value!.every(value => value === 40)).toBe(true);
 });
 
+test("current has no value once the published name is freed, but keeps it if its copy is evicted", async () => {
+  const ref = await publish(a, "grant", { user: "ada" });
+  const currents = [a, b].map(({ store }) => store.current("grant", { anywhere }));
+  const [, ready] = await Promise.all(currents.map(current => current.ready));
+  expect(ready!.value).toEqual({ user: "ada" });
+  evictUnreferenced(b);
+  expect(ready!.value).toEqual({ user: "ada" });
+  a.store.free(ref);
+  await until(() => currents.every(current => current.value === undefined));
+  expect(() => ready!.value).toThrow("The name has been freed");
+  await publish(a, "grant", { user: "bob" });
+  expect((await ready!.ready).value).toEqual({ user: "bob" });
+});
+
 test("follow returns the latest version once, and skips those in between", async () => {
   await publish(a, "news", "first");
   await using news = b.store.follow<string>("news", { anywhere });

@@ -2,9 +2,11 @@ import { describe, expect, test } from "bun:test";
 import { SharedMap } from "../../../src/collections/index.ts";
 import {
   BadNameError,
+  Current,
   DecodeError,
   type Follower,
   InvalidArgumentError,
+  ObjectNotFoundError,
   type ObjectRef,
   registerSerializer,
   Store,
@@ -87,7 +89,7 @@ test("a follower may skip versions, but gets the others in order, and always the
         if (step === "free") writer.free("n");
         if (step === "other") writer.put(versions.length, bound("m"));
         if (step === "turn") await Bun.sleep(0);
-        expect(current.value).toBe(versions.at(-1));
+        expect(current.value).toBe(store.peek("n"));
       }
       writer.put(-1, bound());
       await loop;
@@ -174,7 +176,7 @@ test("a current value is decoded once per version, and its ref refers to the sam
   expect([current.value, current.ref]).toEqual([undefined, undefined]);
   const ready = current.ready;
   const one = store.put({ id: 1 }, bound());
-  expect(await ready).toBe(current as Awaited<typeof ready>);
+  expect(await ready).toBe(await current.ready);
   const { value, ref } = current;
   expect([value, current.value === value, ref!.equals(one)]).toEqual([{ id: 1 }, true, true]);
   expect(store.current<{ id: number }>("n")).toBe(current);
@@ -186,11 +188,59 @@ test("a current value is decoded once per version, and its ref refers to the sam
     expect(store.peek(mine)).toEqual({ id: 2 });
   }
   expect(keeps(store, two)).toBe(true);
-  store.free("n");
-  expect([current.value, store.current("n").value]).toEqual([{ id: 2 }, { id: 2 }]);
-  expect(current.ref!.equals(two)).toBe(true);
-  store.put({ id: 3 }, bound());
-  expect((await current.ready).value.id).toBe(3);
+});
+
+test("a freed name has no current value, and throws where the type promises one", async () => {
+  const store = freshStore();
+  const writer = sameStore(store);
+  writer.put({ user: "ada" }, bound());
+  const current = store.current("n");
+  const ready = await current.ready;
+  expect([ready instanceof Current, ready.value === current.value]).toEqual([true, true]);
+  writer.free("n");
+  expect(() => ready.value).toThrow(ObjectNotFoundError);
+  expect(() => ready.ref).toThrow(ObjectNotFoundError);
+  expect([current.value, current.ref, store.current("n").value]).toEqual([undefined, undefined, undefined]);
+  const again = ready.ready;
+  // A version that comes and goes must neither end the wait nor make it miss the next.
+  writer.put("brief", bound());
+  expect(current.value).toBe("brief");
+  writer.free("n");
+  await Bun.sleep(1);
+  const last = writer.put(undefined, bound());
+  expect([ready.ref.equals(last), ready.value]).toEqual([true, undefined]);
+  expect(await again).toBe(ready);
+});
+
+test("a wait for ready ends although a read of the value has found the version first", async () => {
+  const store = freshStore();
+  const current = store.current("n");
+  const { ready } = current;
+  store.put(1, bound());
+  expect(current.value).toBe(1);
+  expect((await ready).value).toBe(1);
+});
+
+test("replacements by another process leave no gap, even if it frees each old version", async () => {
+  const store = freshStore();
+  store.put(0, bound());
+  const current = await store.current<number>("n").ready;
+  const program: Body<[string, string]> = ({ plasmid }, name, directory) => {
+    const store = plasmid.Store.open(name, { directory, mustExist: true });
+    for (let version = 1, old = store.find("n")!; version <= 20_000; version++) {
+      const next = store.put(version, { name: "n", replace: true });
+      store.free(old);
+      old = next;
+    }
+  };
+  const child = startProcess(program, store.name, directory);
+  for (let last = 0, reads = 1; last < 20_000; reads++) {
+    const { value } = current;
+    if (!(value >= last)) throw new Error(`${value} after ${last}`);
+    last = value;
+    if (reads % 10_000 === 0) await Bun.sleep(0);
+  }
+  expect(await child.exited).toBe(0);
 });
 
 test("a version that cannot be decoded causes errors until the next version", async () => {
@@ -202,6 +252,8 @@ test("a version that cannot be decoded causes errors until the next version", as
   for (let i = 0; i < 2; i++) expect(() => current.value).toThrow(DecodeError);
   await expect(current.ready).rejects.toThrow(DecodeError);
   await expect(follower.next()).rejects.toThrow(DecodeError);
+  writer.free("n");
+  expect(current.value).toBeUndefined();
   writer.put(2, bound());
   expect([current.value, await follower.next()]).toEqual([2, { done: false, value: 2 }]);
 });
@@ -285,13 +337,13 @@ describe.each([undefined, 0])("with retireAfter %p, a current value", retireAfte
     expect([current.value.n, current.value.data, Counted.decoded]).toEqual([30, "x".repeat(2 ** 20), [0, 30]]);
   });
 
-  test.each([false, true])("keeps a version that is freed unread (after a turn: %p)", async turns => {
+  test.each([false, true])("releases a version that is freed unread (after a turn: %p)", async turns => {
     const { store, current, publish } = await start();
     const map = SharedMap.from(Array.from({ length: 5000 }, (_, i) => [i, i])).without([0]);
     await publish(1, [map, new Uint8Array(2 ** 20).fill(1)]);
     store.free("config");
-    if (turns) await until(() => Counted.decoded.length === 2);
-    for (let i = 0; i < 20; i++) putFiller(store, new Uint8Array(2 ** 20));
-    expect(current.value.data).toEqual([map, new Uint8Array(2 ** 20).fill(1)]);
+    if (turns) await until(() => store.stats().used < 2 ** 20);
+    expect(() => current.value).toThrow(ObjectNotFoundError);
+    expect([Counted.decoded, store.stats().used < 2 ** 20]).toEqual([[0], true]);
   });
 });

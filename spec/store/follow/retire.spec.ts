@@ -44,12 +44,15 @@ test("a version is detached and freed retireAfter after its replacement, and the
   expect(state()).toEqual([[1, 2, 3], 3]);
   timers.advance(MINUTE);
   expect(state()).toEqual([[undefined, 2, 3], 2]);
-  // The last value of an unbound name remains.
-  store.free("n");
   timers.advance(100 * MINUTE);
-  expect([current.value[0], ...state()]).toEqual([3, [undefined, undefined, 3], 1]);
-  // A collection could not release that one either.
-  expect(store.internals.segment.retiringBytes).toBe(8 * LENGTH);
+  expect(state()).toEqual([[undefined, undefined, 3], 1]);
+  // A version that is freed retires like one that is replaced.
+  store.free("n");
+  expect(() => current.value).toThrow("The name has been freed");
+  timers.advance(49 * MINUTE);
+  expect(seen[2]![0]).toBe(3);
+  timers.advance(MINUTE);
+  expect([...state(), store.internals.segment.retiringBytes]).toEqual([[undefined, undefined, undefined], 0, 0]);
   store.check();
 });
 
@@ -261,7 +264,7 @@ test("a spilled version is restored, and retired like any other", async () => {
 test("a retired Tensor throws, and so does one whose lease has ended", async () => {
   const store = freshStore();
   publish(store, new Tensor(rowsOf(1), [100, 100]));
-  const leased = store.lease<Tensor>("n").use(tensor => tensor);
+  const leased = store.lease<Tensor>("n").use(tensor => () => tensor)();
   const current = await store.current<Tensor>("n", { retireAfter: 0 }).ready;
   const tensors = [current.value, current.value.transpose()];
   publish(store, 2);

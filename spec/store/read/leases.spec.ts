@@ -1,7 +1,9 @@
 import { expect, test } from "bun:test";
+import { open } from "node:fs/promises";
 import { promisify } from "node:util";
 import { deflate } from "node:zlib";
 import { InvalidArgumentError, NotSealedError } from "../../../src/index.ts";
+import { Tensor } from "../../../src/tensor/index.ts";
 import { scaled } from "../../support/long.ts";
 import { cleanUpAfterEach, collected, collectOnNode, freshStore, leasedCount, ON_BUN, repetitions } from "../fresh.ts";
 
@@ -24,6 +26,43 @@ test("the end of a `using` block leaves the views of a lease valid, and it is re
   expect(await collected(() => leasedCount(store) === 0)).toBe(true);
   expect(store.stats().tokens).toBe(1);
   store.check();
+});
+
+test.if(ON_BUN)("use refuses to return a view that it detaches, and still releases the memory", async () => {
+  const store = freshStore();
+  const ref = store.put(new Uint8Array(100_000).fill(7));
+  for (const work of [(file: Uint8Array) => file.subarray(0, 4), (file: Uint8Array) => file.buffer]) {
+    expect(() => store.lease(ref).use<unknown>(work)).toThrow("returned a view of the leased memory");
+    await expect(store.lease(ref).use(async file => work(file))).rejects.toBeInstanceOf(InvalidArgumentError);
+  }
+  expect(leasedCount(store)).toBe(0);
+});
+
+test("use returns copies, small arrays, and views inside its result intact", async () => {
+  const store = freshStore();
+  const ref = store.put(new Uint8Array(100_000).fill(7));
+  const head = Uint8Array.of(7, 7);
+  expect(store.lease(ref).use(file => file.slice(0, 2))).toEqual(head);
+  expect(store.lease(store.put(head)).use(file => file.subarray(0, 2))).toEqual(head);
+  const wrappers: ((view: Uint8Array) => unknown)[] = [
+    view => ({ head: view }),
+    view => [[{ parts: [view] }]],
+    view => new Map([["head", new Set([view])]]),
+    view => ({ tensor: new Tensor(view, [2]) }),
+  ];
+  const results = wrappers.map(wrap => store.lease(ref).use(file => wrap(file.subarray(0, 2))));
+  store.free(ref);
+  store.put(new Uint8Array(100_000).fill(9));
+  expect(results).toEqual(wrappers.map(wrap => wrap(head)));
+  results.length = 0;
+  expect(await collected(() => leasedCount(store) === 0)).toBe(true);
+});
+
+test.if(ON_BUN)("use releases the memory although FileHandle.write returns its buffer", async () => {
+  const store = freshStore();
+  await using file = await open("/dev/null", "w");
+  const { bytesWritten } = await store.lease(store.put(new Uint8Array(100_000))).use(bytes => file.write(bytes));
+  expect([bytesWritten, leasedCount(store)]).toEqual([100_000, 0]);
 });
 
 test("a lease can be released twice, and its value cannot be read afterwards", () => {

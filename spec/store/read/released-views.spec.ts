@@ -5,7 +5,7 @@ import { beforeEach, describe, expect, test } from "bun:test";
 import { Cache } from "../../../src/cache/index.ts";
 import { decode, Encoder, registerSerializer } from "../../../src/codec/index.ts";
 import { SharedMap } from "../../../src/collections/index.ts";
-import { FreedError, RetiredError, type Store } from "../../../src/index.ts";
+import { RetiredError, type Store } from "../../../src/index.ts";
 import { collectYoung } from "../../../src/runtime/collector/collector.ts";
 import { nextTurn } from "../../../src/runtime/time/clock.ts";
 import { Tensor } from "../../../src/tensor/index.ts";
@@ -89,14 +89,14 @@ describe("after a transfer", () => {
     }
   });
 
-  test("current refuses a freed object that has lost an array", () => {
+  test("current does not read a freed object again that has lost an array", () => {
     const store = freshStore();
     publish(store, { text: "text", rows: filled(1) });
     const current = store.current<{ text: string; rows: Uint8Array }>("n");
     const { rows } = current.value!;
     store.free("n");
     transfer(rows);
-    expect(() => current.value).toThrow(FreedError);
+    expect(current.value).toBeUndefined();
     publish(store, { text: "next" });
     expect(current.value!.text).toBe("next");
   });
@@ -153,7 +153,8 @@ test("a collection is released with its lease, apart from the arrays that Node.j
   const ref = store.put(SharedMap.from<string, unknown>({ text: "text", rows: new Uint8Array(MAPPED) }));
   expect(store.lease(ref).use(map => map.get("text"))).toBe("text");
   expect(leasedCount(store)).toBe(0);
-  const kept = new Set([store.lease(ref).use(map => map.get("rows") as Uint8Array)]);
+  const kept = new Set<Uint8Array>();
+  store.lease(ref).use(map => void kept.add(map.get("rows") as Uint8Array));
   expect([Array.from(kept, rows => rows.length), leasedCount(store)]).toEqual([
     // The collections of an in-process store return copies.
     [store.shared ? lengthAfterEnd(MAPPED) : MAPPED],
@@ -216,7 +217,7 @@ if (!ON_BUN)
       expect(store.stats().forcedCollections).toBe(0);
     });
 
-    test("a value stays the same object while one of its arrays is in use, and remains after its name is freed", () => {
+    test("a value stays the same object while one of its arrays is in use, and is gone after its name is freed", () => {
       const store = freshStore({ capacity: "64MiB" });
       publish(store, model(1));
       const current = store.current<Model>("n", { retireAfter: 0 });
@@ -227,9 +228,7 @@ if (!ON_BUN)
       };
       expect(isSame()).toBe(true);
       store.free("n");
-      Bun.gc(true);
-      store.put(filled(9, 20 * MIB));
-      expect([current.value!.version, current.value!.weights.data.includes(9)]).toEqual([1, false]);
+      expect(current.value).toBeUndefined();
     });
 
     test("a retired array stays valid, and refs beside it still hold their objects", async () => {
@@ -313,7 +312,7 @@ if (!ON_BUN)
       const store = freshStore({ gc: "never", privateViews: 0 });
       const views = Array.from({ length: 15 }, (_, i) => {
         const ref = store.put(filled(i, MIB));
-        const view = store.lease(ref).use(rows => rows);
+        const view = store.lease(ref).use(rows => () => rows);
         store.free(ref);
         return view;
       });

@@ -1,4 +1,4 @@
-import { LockTimeoutError } from "../../base/errors.ts";
+import { LockTimeoutError, ObjectNotFoundError } from "../../base/errors.ts";
 import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import type { Duration } from "../../base/units/duration.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
@@ -20,7 +20,7 @@ export interface CurrentOptions {
   /** Tracks the name that any node of the cluster has published, instead of the local one. Default: false. */
   anywhere?: boolean;
   /**
-   * Retires each version this long after it was replaced. Its collections then release their memory, and throw a
+   * Retires each version this long after it was replaced or freed. Its collections then release their memory, and throw a
    * RetiredError. Its large arrays are detached on Bun, but keep their memory until they are garbage collected, because
    * native code may still read it. A version may be decoded more than once: compare `ref` to notice a new one. In
    * milliseconds, or a string like `"1m"`.
@@ -75,6 +75,7 @@ const NO_VALUE: SharedValue = { value: undefined, arrays: undefined };
 export class Current<T = unknown> implements Listener {
   /** @internal */
   readonly [IDENTITY] = newIdentity();
+  readonly #name: string;
   readonly #byRef: RefCalls;
   readonly #components: Components;
   readonly #versions: Versions;
@@ -82,16 +83,18 @@ export class Current<T = unknown> implements Listener {
   /** A ref that keeps the object of `#shared` in the store; `NO_REF` if there is no value. */
   #kept: ObjectRef = NO_REF;
   #shared = NO_VALUE;
-  /** The leased message, until the first read decodes it into `#shared`. It stays valid if the object is freed. */
+  /** The leased message, until the first read decodes it into `#shared`. It stays valid if the object is evicted. */
   #unread: LeasedMessage | undefined;
   /** The error from reading the latest version, if any. */
   #error: unknown;
   readonly #forget: () => void;
   /** The ref handed to the application. It is separate from `#kept`, so disposing it doesn't release the value. */
   #publicRef: CountedRef<T> | undefined;
+  #ready: ReadyCurrent<T> | undefined;
 
   /** @internal `onDropped` is called after this object is collected. */
-  constructor(components: Components, versions: Versions, reader: VersionReader, onDropped: () => void) {
+  constructor(name: string, components: Components, versions: Versions, reader: VersionReader, onDropped: () => void) {
+    this.#name = name;
     this.#byRef = components.segment.byRef;
     this.#components = components;
     this.#versions = versions;
@@ -110,13 +113,12 @@ export class Current<T = unknown> implements Listener {
   }
 
   /**
-   * The latest value, or undefined if the name was never bound. If the name is unbound later, the last value remains.
+   * The latest value, or undefined while the name is unbound, as after `free`. A replacement leaves no gap.
    *
-   * @throws DecodeError, StoreClosedError, StoreDestroyedError; StoreFullError if it is spilled and does not fit;
-   * FreedError if it was freed and a caller has transferred one of its arrays.
+   * @throws DecodeError, StoreClosedError, StoreDestroyedError; StoreFullError if it is spilled and does not fit.
    */
   get value(): T | undefined {
-    if (this.#byRef.isBound(this.#kept) !== 1 || this.#unread !== undefined) this.#update();
+    if (this.#byRef.isBound(this.#kept) !== 1 || this.#unread !== undefined) this.#refresh();
     if (this.#shared.arrays?.isBroken) this.#shared = this.#reader.share(this.#kept);
     return this.#shared.value as T;
   }
@@ -131,7 +133,8 @@ export class Current<T = unknown> implements Listener {
   }
 
   /**
-   * Waits for the first value and resolves to this object, whose `value` is then never undefined.
+   * Waits until the name is bound, and resolves to a `Current` of the same name that always has a value: if the name is
+   * freed later, its `value` and `ref` throw ObjectNotFoundError until it is bound again.
    *
    * @throws (rejects) as `value`.
    */
@@ -140,9 +143,18 @@ export class Current<T = unknown> implements Listener {
       this.#refresh();
       return this.#kept !== NO_REF;
     };
-    return this.#components.waits
-      .until(poll, undefined, undefined, this.#versions.waker)
-      .then(() => this as ReadyCurrent<T>);
+    return this.#components.waits.until(poll, undefined, undefined, this.#versions.waker).then(() => {
+      this.#ready ??= new BoundCurrent(this) as object as ReadyCurrent<T>;
+      return this.#ready;
+    });
+  }
+
+  /** @internal @throws ObjectNotFoundError if the last read found the name unbound. */
+  checkBound(): void {
+    if (this.#kept !== NO_REF) return;
+    const context = { store: this.#components.segment.name, object: JSON.stringify(this.#name) };
+    const advice = "Put it again, or read it through store.current(name), whose value is undefined meanwhile.";
+    throw new ObjectNotFoundError("the name has been freed", context, advice);
   }
 
   /** @internal */
@@ -162,13 +174,6 @@ export class Current<T = unknown> implements Listener {
     this.#versions.repeat();
   }
 
-  #update(): void {
-    const hadNone = this.#kept === NO_REF;
-    this.#refresh();
-    // `ready` would see no change if the name is unbound again before its next poll.
-    if (hadNone && this.#kept !== NO_REF) this.#components.waits.wake(this.#versions.waker);
-  }
-
   // Reads the latest version if it is new, and requests a wake-up for the next one. With `isLazy`, only leases it.
   #refresh(isLazy = false): void {
     for (let ref = this.#versions.next(); ref !== undefined; ref = this.#versions.next()) {
@@ -186,8 +191,11 @@ export class Current<T = unknown> implements Listener {
         break;
       }
     }
-    // Once the name is unbound, decode even with `isLazy`, or the message's leases would hold a freed object's space.
-    if (this.#unread !== undefined && !(isLazy && this.#versions.isBound)) this.#decode(this.#unread);
+    if (!this.#versions.isBound) {
+      if (this.#kept !== NO_REF) this.#drop();
+      this.#error = undefined;
+    }
+    if (this.#unread !== undefined && !isLazy) this.#decode(this.#unread);
     if (this.#error !== undefined) throw this.#error;
   }
 
@@ -201,13 +209,15 @@ export class Current<T = unknown> implements Listener {
   }
 
   #fail(error: unknown, dropsValue: boolean): void {
-    if (dropsValue) {
-      this.#keep(NO_REF, NO_VALUE);
-      this.#reader.onReplaced?.();
-    }
+    if (dropsValue) this.#drop();
     // Other errors may be transient, so retry this version on the next read.
     if (!(error instanceof DecodeError)) this.#versions.repeat();
     this.#error = error;
+  }
+
+  #drop(): void {
+    this.#keep(NO_REF, NO_VALUE);
+    this.#reader.onReplaced?.();
   }
 
   #keep(ref: ObjectRef, shared: SharedValue, unread?: LeasedMessage): void {
@@ -222,6 +232,36 @@ export class Current<T = unknown> implements Listener {
   }
 }
 
+/** What `ready` resolves to. It is a second object, because callers that share a `Current` may expect undefined. */
+class BoundCurrent<T> {
+  readonly [IDENTITY] = newIdentity();
+  readonly #current: Current<T>;
+
+  constructor(current: Current<T>) {
+    this.#current = current;
+  }
+
+  get value(): T {
+    const { value } = this.#current;
+    if (value === undefined) this.#current.checkBound();
+    return value as T;
+  }
+
+  get ref(): ObjectRef<T> {
+    const ref = this.#current.ref;
+    if (ref !== undefined) return ref;
+    // Reading the value throws, unless the name has been bound again.
+    void this.value;
+    return this.#current.ref!;
+  }
+
+  get ready(): Promise<ReadyCurrent<T>> {
+    return this.#current.ready;
+  }
+}
+
+Object.setPrototypeOf(BoundCurrent.prototype, Current.prototype);
+
 interface CountedRef<T> {
   readonly ref: ObjectRef<T>;
   users: number;
@@ -235,5 +275,5 @@ function countUsers<T>(ref: ObjectRef<T>): CountedRef<T> {
   return counted;
 }
 
-/** A `Current` that has a value. */
+/** A `Current` that has a value, or else throws ObjectNotFoundError. */
 export type ReadyCurrent<T = unknown> = Current<T> & { readonly value: T; readonly ref: ObjectRef<T> };

@@ -144,7 +144,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
 
   #noticeReplacement(): void {
     using ref = this.#versions.next();
-    if (ref === undefined) return;
+    if (ref === undefined && this.#versions.isBound) return;
     this.#isWatching = false;
     this.#reader.onReplaced!();
     // `next` will look up the latest version again, so that nothing is held for a slow loop.
@@ -179,7 +179,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
   #poll(): boolean {
     if (this.#ended) return true;
     this.#found = this.#versions.next();
-    if (this.#found !== undefined) this.#reader.onReplaced?.();
+    if (this.#found !== undefined || !this.#versions.isBound) this.#reader.onReplaced?.();
     if (this.#endsUnbound && !this.#versions.isBound) this.#ended = true;
     return this.#ended || this.#found !== undefined;
   }

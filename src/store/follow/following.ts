@@ -63,7 +63,7 @@ export class Following {
     recordForeignObjects();
     const versions = this.#versionsOf(name, names, true);
     const reader = this.#readerOf(name, retirement);
-    const current = new Current(this.#deps, versions, reader, () => {
+    const current = new Current(name, this.#deps, versions, reader, () => {
       if (currents.get(name)?.deref() === undefined) currents.delete(name);
     });
     currents.set(name, weakRef(current));

@@ -110,6 +110,8 @@ export class PublishedVersions implements Versions {
       throw error;
     }
     this.#known = text;
+    // The same object may be published again.
+    if (text === null) this.#returned = undefined;
     this.#arrived = ref;
     this.#waiting = undefined;
     wake(this.waker);
