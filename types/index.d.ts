@@ -117,16 +117,16 @@ export declare class Current<T = unknown> {
   /** @internal */
   constructor(internal: never);
   /**
-   * The latest value, or undefined if the name was never bound. If the name is unbound later, the last value remains.
+   * The latest value, or undefined while the name is unbound, as after `free`. A replacement leaves no gap.
    *
-   * @throws DecodeError, StoreClosedError, StoreDestroyedError; StoreFullError if it is spilled and does not fit;
-   * FreedError if it was freed and a caller has transferred one of its arrays.
+   * @throws DecodeError, StoreClosedError, StoreDestroyedError; StoreFullError if it is spilled and does not fit.
    */
   get value(): T | undefined;
   /** A ref that retains the version which `value` last returned. After an `await`, it may retain a newer one. */
   get ref(): ObjectRef<T> | undefined;
   /**
-   * Waits for the first value and resolves to this object, whose `value` is then never undefined.
+   * Waits until the name is bound, and resolves to a `Current` of the same name that always has a value: if the name is
+   * freed later, its `value` and `ref` throw ObjectNotFoundError until it is bound again.
    *
    * @throws (rejects) as `value`.
    */
@@ -138,7 +138,7 @@ export interface CurrentOptions {
   /** Tracks the name that any node of the cluster has published, instead of the local one. Default: false. */
   anywhere?: boolean;
   /**
-   * Retires each version this long after it was replaced. Its collections then release their memory, and throw a
+   * Retires each version this long after it was replaced or freed. Its collections then release their memory, and throw a
    * RetiredError. Its large arrays are detached on Bun, but keep their memory until they are garbage collected, because
    * native code may still read it. A version may be decoded more than once: compare `ref` to notice a new one. In
    * milliseconds, or a string like `"1m"`.
@@ -445,9 +445,10 @@ export declare class Lease<T = unknown> implements Disposable {
    * Calls `work` with the value, and releases the lease when `work` returns or its promise resolves. On Bun, the memory
    * can be reused immediately, so all access to the views, including by native code, must be finished by then. If `work`
    * fails or `value` was also read, the memory is held until the views are collected. If the lease is released during
-   * `work`, the views remain valid until `work` is done.
+   * `work`, the views remain valid until `work` is done. Views that the result contains stay valid until they are collected.
    *
-   * @throws InvalidArgumentError if the lease was released; any error from `work`.
+   * @throws InvalidArgumentError if the lease was released, or on Bun if the result is itself a view that was detached;
+   * any error from `work`.
    * @example `const sum = store.lease(ref).use(({ rows }) => rows.reduce((a, b) => a + b, 0));`
    */
   use<R>(work: (value: T) => PromiseLike<R>): Promise<R>;
@@ -711,7 +712,8 @@ export declare class ObjectRef<T = unknown> implements Disposable {
   toString(): string;
   /**
    * Releases this ref's hold on the object now, rather than at garbage collection. The ref remains usable as long as
-   * something else, such as another ref, keeps the object alive. Calling it again does nothing.
+   * something else, such as another ref, keeps the object alive. Calling it again does nothing. A pending call that was
+   * given the ref keeps the object until it settles.
    *
    * @example
    * ```ts
@@ -939,7 +941,7 @@ export interface PutOptions {
   identity?: boolean;
 }
 
-/** A `Current` that has a value. */
+/** A `Current` that has a value, or else throws ObjectNotFoundError. */
 export type ReadyCurrent<T = unknown> = Current<T> & {
   readonly value: T;
   readonly ref: ObjectRef<T>;
@@ -1075,9 +1077,9 @@ export declare class Store implements Disposable {
     },
   ): ObjectRef<T>[];
   /**
-   * Stores a value, waiting asynchronously for space (10 seconds by default). The value is encoded immediately, but its
-   * large buffers are only copied once there is space, so don't modify them until then. Blobs and Files in the value
-   * are read first. It also waits asynchronously for a lock that a stopped process holds, up to `lockTimeout`.
+   * Stores a value, waiting asynchronously for space (10 seconds by default). You may modify the value and dispose of its
+   * refs as soon as the call returns: a put that has to wait copies its buffers first. Blobs and Files in the value
+   * are read. It also waits asynchronously for a lock that a stopped process holds, up to `lockTimeout`.
    *
    * @throws (rejects) as `put`; AbortedError.
    * @example `const ref = await store.putAsync(rows, { timeout: 1000 });`

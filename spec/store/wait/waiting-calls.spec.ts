@@ -90,7 +90,7 @@ async function sent(store: Store, send: (channel: Channel<Value>) => Promise<voi
   return (await Array.fromAsync(channel))[0]!;
 }
 
-const records = () => SharedMap.from(Array.from({ length: 5000 }, (_, i) => [i, `record ${i}`] as const));
+const records = () => SharedMap.from(Array.from({ length: 5000 }, (_, i) => [i, `record ${i}`] as [number, string]));
 const EXTRAS: Record<string, () => unknown> = { "plain data": () => undefined, "a collection": records };
 
 /** Starts a write, and then changes and releases all that it was given. */
