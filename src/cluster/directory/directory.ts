@@ -303,7 +303,9 @@ export class Directory {
         const ref = await this.lookUp(name).catch(error =>
           error instanceof SettlingError ? known : Promise.reject(error),
         );
-        if (ref !== known) return ref;
+        // Readers drop the value of a name that is gone, so give a slow node time to publish it again after an outage.
+        const mayReturn = this.#registration.hasRegisteredAgain && now() - this.steadySince < SETTLING_TIMEOUT_MS;
+        if (ref !== known && (ref !== undefined || !mayReturn)) return ref;
         await race(promise, { timeoutMs: NAME_POLL_MS, signal, onAbort: () => {} });
       } finally {
         forget();

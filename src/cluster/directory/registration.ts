@@ -139,6 +139,11 @@ export class Registration {
     return this.#steadySince;
   }
 
+  /** Whether this node has had to register again, for example because the directory lost its data. */
+  get hasRegisteredAgain(): boolean {
+    return this.#count > 1;
+  }
+
   /** Monotonic time at which the directory became reachable, or else of its last reply. */
   get contactChangedAt(): number {
     return this.isAvailable ? this.#steadySince : this.#repliedAt;
