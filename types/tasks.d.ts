@@ -81,10 +81,10 @@ export interface ActorCallOptions {
   signal?: AbortSignal;
 }
 
-/** An actor's methods, in the form that returns refs to future results. */
+/** An actor's methods, in the form that returns refs to future results. A generator returns a `RefStream`. */
 export type ActorCalls<T> = {
   readonly [K in Methods<T>]: T[K] extends (...args: infer A) => infer R
-    ? (this: NoGenerator<R, GeneratorAdvice>, ...args: Submitted<A>) => ObjectRef<Awaited<R>>
+    ? (...args: Submitted<A>) => StreamOr<R, ObjectRef<Awaited<R>>>
     : never;
 };
 
@@ -192,10 +192,10 @@ export type ActorProxy<T> = BoundActor<T> &
 /** A class that can be used as an actor. */
 export type ActorType = new (...args: never[]) => object;
 
-/** An actor's methods, which return promises. The same methods under `call` return refs. */
+/** An actor's methods, which return promises, or a `RefStream` for a generator. The same methods under `call` return refs. */
 export type BoundActor<T> = {
   readonly [K in Methods<T>]: T[K] extends (...args: infer A) => infer R
-    ? (this: NoGenerator<R, GeneratorAdvice>, ...args: Submitted<A>) => Promise<Awaited<R>>
+    ? (...args: Submitted<A>) => StreamOr<R, Promise<Awaited<R>>>
     : never;
 } & {
   readonly call: ActorCalls<T>;
@@ -556,7 +556,7 @@ export interface Progress {
 }
 
 /**
- * The values of a generator task, as refs. They arrive while the task runs, which stays at most 32 values ahead of the
+ * The values of a generator task or of an actor's generator method, as refs. They arrive while the task runs, which stays at most 32 values ahead of the
  * reader (two if they are large). A stream can be read once, by one reader, which may be another task or an actor. The
  * generator is cancelled once nothing holds a copy of the stream that could still be read.
  *
@@ -971,8 +971,6 @@ type CreateParameters<A extends unknown[]> = [] extends A
       },
     ];
 
-type GeneratorAdvice = "an actor's method cannot be a generator: return an array, or use a generator task";
-
 /**
  * `Yes` if a member of `T` is a `Kind`, and `No` otherwise. A conditional type would accept no value while `T` is a type
  * parameter, which would break generic wrappers. An indexed type then accepts what its index signature does.
@@ -1079,6 +1077,19 @@ type Returns<R, N> = {
 } & {
   returns?: LengthOf<Awaited<R>>;
 };
+
+/**
+ * `RefStream` if `R` is what a generator function returns, and otherwise `Else`. While `R` is a type parameter, `IsKnown` is
+ * not inferred, so generic code can use the result as `Else`.
+ */
+type StreamOr<R, Else> =
+  IsAnyOrNever<R> extends true
+    ? Else
+    : [R, true] extends [Yielding<infer T>, infer IsKnown]
+      ? IsKnown extends true
+        ? RefStream<T>
+        : never
+      : Else;
 
 /** Accepts task submissions: a pool, or a worker's link to its pool. */
 interface TaskPool extends OpenPool {}

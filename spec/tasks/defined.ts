@@ -150,9 +150,6 @@ export const Counter = actor(
     call(by: number): number {
       return this.#count + by;
     }
-    *each(): Generator<number> {
-      yield this.#count;
-    }
   },
 );
 /** Uses an actor that it gets as a parameter, and one that it finds by its name. */

@@ -145,12 +145,17 @@ class Scorer {
   predict(rows: number[]): number {
     return rows.length;
   }
+  async *tokens(text: string): AsyncGenerator<string> {
+    yield text;
+  }
 }
 export const Model = actor(meta, "Model", Scorer, { create: Scorer.load });
 
 export async function useModel(path: ObjectRef<string>) {
   await using model = await Model.create({ args: [path] });
   expectType<number>()(await model.predict([1]));
+  for await (const token of model.tokens(path)) expectType<ObjectRef<string>>()(token);
+  for await (const token of model.with({ timeout: 1 }).call.tokens("a")) expectType<ObjectRef<string>>()(token);
   // @ts-expect-error: `create` has a parameter.
   await Model.create();
   // @ts-expect-error: it is a string.

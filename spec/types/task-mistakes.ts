@@ -28,12 +28,6 @@ class Lines {
   load(text?: ObjectRef<string>) {
     return text;
   }
-  *sync() {
-    yield 1;
-  }
-  async *async() {
-    yield 1;
-  }
 }
 const Reader = actor(meta, "Reader", Lines);
 const reader = await Reader.lookup("reader");
@@ -73,12 +67,6 @@ pool.run(annotated, 1);
 pool.map(sync, [1]);
 // @ts-expect-error: call task.submit(item)
 pool.map(async, [1]);
-// @ts-expect-error: use a generator task
-reader.sync();
-// @ts-expect-error: use a generator task
-reader.call.async();
-// @ts-expect-error: use a generator task
-reader.with({ timeout: 1 }).async();
 
 // @ts-expect-error: pass the other arguments
 pool.map(add, [1]);

@@ -123,17 +123,6 @@ test("a disposed actor fails an endless call", async () => {
   expect(await endless).toContain('"Counter.wait" is gone: ');
 });
 
-test("a call of a generator method fails with the advice to return an array", async () => {
-  await using counter = await Counter.create();
-  // @ts-expect-error: the types refuse it too.
-  const each = () => counter.each();
-  await expect(each()).rejects.toThrow(/actor method "each" is a generator/);
-  const loop = async () => {
-    for await (const _ of each() as never as AsyncIterable<number>);
-  };
-  await expect(loop()).rejects.toThrow(/Return an array/);
-});
-
 test("actors stop when their last proxy is released, even one in an argument or a result", async () => {
   const use = async () => {
     const { owner, pids } = await pool.get(makeOwner.submit());

@@ -5,12 +5,12 @@ import { refKey } from "../../store/remote/remote-refs.ts";
 import type { Store } from "../../store/store.ts";
 import { Failure, rejectResults } from "../../tasks/protocol/failure.ts";
 import type { ActorAddress } from "../../tasks/protocol/messages.ts";
-import type { MethodCall } from "../../tasks/protocol/task-call.ts";
+import { type MethodCall, resultsOf } from "../../tasks/protocol/task-call.ts";
 import type { TaskDeps } from "./deps.ts";
 import { collectResults } from "./results.ts";
 import { type CallsOf, checkStates, type DoneCall, type SentActorCall, TaskPath } from "./task-messages.ts";
 
-interface Call extends Pick<MethodCall, "method" | "args" | "result" | "origin" | "owner"> {
+interface Call extends Pick<MethodCall, "method" | "args" | "result" | "first" | "origin" | "owner"> {
   readonly number: number;
   readonly node: string;
   readonly actor: number;
@@ -39,10 +39,15 @@ export class ActorCalls {
     this.#deps = deps;
   }
 
-  call(address: ActorAddress, { method, args, result, caller, owner, needs, origin }: MethodCall): void {
+  call(address: ActorAddress, { method, args, result, first, caller, owner, needs, origin }: MethodCall): void {
     const [number, node, end] = [++this.#lastNumber, address.node!, Promise.withResolvers<void>()];
     // Format the refs before changing any state: this can time out on the store's lock, and the host then retries.
-    const refs = { args: String(args), result: String(result), needs: needs?.map(String) };
+    const refs = {
+      args: String(args),
+      result: String(result),
+      first: first && String(first),
+      needs: needs?.map(String),
+    };
     const sent = { number, actor: address.number, method, caller: String(caller), ...refs };
     const call = {
       number,
@@ -51,6 +56,7 @@ export class ActorCalls {
       method,
       args,
       result,
+      first,
       origin,
       owner,
       end,
@@ -73,9 +79,11 @@ export class ActorCalls {
     this.#sendCancel(call);
   }
 
-  /** The number of a client's unfinished calls that are still wanted. */
+  /** The number of a client's unfinished calls that are still wanted, except generators. */
   countOf(owner: number | undefined): number {
-    return this.#calls.values().reduce((count, call) => count + Number(call.owner === owner && isWanted(call)), 0);
+    return this.#calls
+      .values()
+      .reduce((count, call) => count + Number(call.owner === owner && isWanted(call) && !call.first), 0);
   }
 
   /** Resolves when the calls of an actor that are still wanted have ended, or after `timeoutMs`. */
@@ -132,6 +140,7 @@ export class ActorCalls {
         await this.#deps.peers.send(node, TaskPath.CALL_ACTOR, { epoch: this.#epoch, parts: batch });
         for (const call of batch.flatMap(({ number }) => this.#calls.get(number) ?? [])) {
           call.isSent = true;
+          this.#locateStream(call);
           this.#sendCancel(call);
         }
       } catch (error) {
@@ -139,6 +148,12 @@ export class ActorCalls {
       }
     }
     this.#unsent.delete(node);
+  }
+
+  // From now on, a generator's reader asks the actor's node for the first cell.
+  #locateStream({ first, node }: Call): void {
+    if (first !== undefined)
+      gateOf(this.#deps.store).run(store => collectResults(store, this.#deps.receiver, [first], node, []));
   }
 
   #sendCancel(call: Call): void {
@@ -151,6 +166,7 @@ export class ActorCalls {
   #finish(store: Store, node: string, { number, slots }: DoneCall): void {
     const call = this.#calls.get(number);
     if (call?.node !== node) return;
+    if (!call.isSent) this.#locateStream(call);
     collectResults(store, this.#deps.receiver, [call.result], node, slots);
     this.#end(call);
   }
@@ -159,7 +175,11 @@ export class ActorCalls {
     const call = this.#calls.get(number);
     if (call === undefined) return;
     const message = `the actor of call "${call.method}" is gone: node ${this.#deps.peers.nameOf(call.node)} ${what}`;
-    rejectResults(this.#deps.store, [call.result], new Failure({ kind: "actor", message, task: call.method, pid: 0 }));
+    rejectResults(
+      this.#deps.store,
+      resultsOf(call),
+      new Failure({ kind: "actor", message, task: call.method, pid: 0 }),
+    );
     this.#end(call);
   }
 

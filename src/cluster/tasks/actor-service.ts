@@ -2,9 +2,10 @@ import { WaitGroup } from "../../base/async/wait-group.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { inNextTurn, now, startTimeout } from "../../runtime/time/clock.ts";
-import { gateOf, pendingOf } from "../../store/access.ts";
+import { gateOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { cancelledCall, failureOf, rejectResults } from "../../tasks/protocol/failure.ts";
+import { resultsOf } from "../../tasks/protocol/task-call.ts";
 import { CALL_DEDUPLICATION_MS } from "../timeouts.ts";
 import type { TaskDeps } from "./deps.ts";
 import { promiseResult } from "./results.ts";
@@ -103,7 +104,11 @@ export class ActorService {
     const { number, actor, method, args, result } = sent;
     const promised = promiseResult(store, ObjectRef.parse(result));
     entry.result = promised;
+    const cell = sent.first === undefined ? undefined : promiseResult(store, ObjectRef.parse(sent.first));
+    const first = cell && refsOf(store).borrow(cell);
     const given = store.parse(args);
+    // Only its readers may hold a stream.
+    if (cell !== undefined) this.#deps.held.hold([cell], caller.node);
     const needs = sent.needs?.map(text => store.parse(text));
     this.#deps.receiver.allowOverflow([given]);
     const arrived = store.wait([given], { signal: arrival.signal });
@@ -115,12 +120,20 @@ export class ActorService {
       arrival.signal.throwIfAborted();
       entry.arrival = undefined;
       const origin = { isInterrupted: () => caller.unread?.has(number) === true };
-      const request = { method, args: given, result: own, caller: `${caller.node} ${sent.caller}`, needs, origin };
+      const request = {
+        method,
+        args: given,
+        result: own,
+        first,
+        caller: `${caller.node} ${sent.caller}`,
+        needs,
+        origin,
+      };
       this.#deps.host.callActor({ number: actor }, request);
     };
     const fail = (error: unknown) => {
       const failure = arrival.signal.aborted ? cancelledCall(method) : failureOf(error, { task: method, pid: 0 });
-      rejectResults(store, [promised], failure);
+      rejectResults(store, resultsOf({ result: promised, first }), failure);
     };
     caller.lastCall = caller.lastCall.then(call).catch(fail);
     store.wait([promised]).then(

@@ -1,11 +1,12 @@
 import { type ObjectRef, refAt } from "../../object/ref.ts";
-import { gateOf, nodeAccessOf, pendingOf } from "../../store/access.ts";
+import { ignore } from "../../rpc/dispatch.ts";
+import { gateOf, nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ActorExit, ActorHost } from "../../tasks/host/actor-host.ts";
 import { freeArguments } from "../../tasks/protocol/arguments.ts";
 import { failureOf, rejectResults } from "../../tasks/protocol/failure.ts";
 import type { ActorPlan, ActorStatus } from "../../tasks/protocol/messages.ts";
-import type { ActorJob } from "../../tasks/protocol/task-call.ts";
+import { type ActorJob, resultsOf } from "../../tasks/protocol/task-call.ts";
 import { ACTOR_MOVE_GRACE_MS } from "../../tasks/timeouts.ts";
 import { fulfilWhenFits } from "../../tasks/worker/fulfil.ts";
 import type { TaskDeps } from "./deps.ts";
@@ -96,18 +97,34 @@ export class GuestActor implements ActorJob {
     if (!isCopied) needs.push(args);
     this.#deps.receiver.allowOverflow(needs);
     const result = promiseResult(store, refAt(sent.result));
+    const cell = sent.first && promiseResult(store, refAt(sent.first));
+    const first = cell && refsOf(store).borrow(cell);
+    // The owner learns where the stream is only once the call can no longer be returned.
+    let unannounced = cell;
+    const announce = () => {
+      if (unannounced !== undefined) this.#report({ yielded: number }, unannounced);
+      unannounced = undefined;
+    };
+    const ended = cell && new AbortController();
+    if (cell !== undefined) store.wait([cell], { signal: ended!.signal }).then(announce, ignore);
     const onEnd = (isReturned: boolean) => {
+      ended?.abort();
       this.#results.delete(number);
       // The owner frees the original.
       if (isCopied) freeArguments(store, args);
       for (const ref of needs) host.release(ref);
-      if (!isReturned) return this.#report({ called: number }, result);
-      const owner = { node: this.#guest.client.owner, slot: refAt(sent.result).slot };
-      gateOf(store).run(store => nodeAccessOf(store).redirect(result, owner));
-      host.release(result);
+      if (!isReturned) {
+        announce();
+        return this.#report({ called: number }, result);
+      }
+      for (const [i, ref] of resultsOf({ result, first: unannounced }).entries()) {
+        const owner = { node: this.#guest.client.owner, slot: refAt(resultsOf(sent)[i]!).slot };
+        gateOf(store).run(store => nodeAccessOf(store).redirect(ref, owner));
+        host.release(ref);
+      }
     };
     this.#results.set(number, result);
-    actor.call({ method, args, result, caller, needs, onEnd });
+    actor.call({ method, args, result, first, caller, needs, onEnd });
   }
 
   async #onExit(exit: ActorExit): Promise<void> {

@@ -79,6 +79,7 @@ const isSentMethodCall = is.object({
   /** The encoded argument list, if it is small and has no refs. */
   list: is.optional(isBytes),
   result: isRefWords,
+  first: is.optional(isRefWords),
   needs: isStrings,
 });
 
@@ -90,10 +91,14 @@ const isSentCommand = is.object({
   abandon: is.optional(is.boolean),
 });
 
-/** Either a `status`, or the number of a call that has ended: with its `results`, or with an `error` if it never ran. */
+/**
+ * Either a `status`, or the number of a call that has ended: with its `results`, or with an `error` if it never ran.
+ * Before that, a generator is reported as `yielded`, with its first cell.
+ */
 export type ActorReport = is.Shape<typeof isActorReport>;
 const isActorReport = is.object({
   status: is.optional<ActorStatus>(isActorStatus),
+  yielded: is.optional(is.count),
   called: is.optional(is.count),
   error: is.optional(is.string),
 });
@@ -157,6 +162,7 @@ const isActorCall = is.object({
   method: is.string,
   args: is.string,
   result: is.string,
+  first: is.optional(is.string),
   /** See `MethodCall`. */
   caller: is.string,
   needs: is.optional(isStrings),

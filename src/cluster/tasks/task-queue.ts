@@ -4,7 +4,7 @@ import { inNextTurn, now, sleep, startTimeout, type Timeout } from "../../runtim
 import { gateOf, nodeAccessOf } from "../../store/access.ts";
 import { Failure, rejectResults } from "../../tasks/protocol/failure.ts";
 import { wordsOf } from "../../tasks/protocol/messages.ts";
-import type { ActorCommand, TaskCall } from "../../tasks/protocol/task-call.ts";
+import { type ActorCommand, resultsOf, type TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { ClusterQueue } from "../../tasks/scheduler/executor.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";
 import type { MembershipEvent } from "../directory/members.ts";
@@ -274,15 +274,24 @@ export class TaskQueue implements ClusterQueue {
     }
   }
 
-  #onReport({ call: { actor } }: Job, node: string, { status, called, error }: ActorReport, sent?: SentResults): void {
+  #onReport(
+    { call: { actor } }: Job,
+    node: string,
+    { status, yielded, called, error }: ActorReport,
+    sent?: SentResults,
+  ): void {
     const { host, store, peers } = this.#deps;
     if (status !== undefined) actor?.onStatus?.(status);
+    const streaming = yielded === undefined ? undefined : actor?.callOf?.(yielded);
+    if (streaming?.first !== undefined && sent !== undefined)
+      this.#store(streaming.method, [streaming.first], node, sent);
     if (called === undefined) return;
-    actor?.onCalled?.(called, ({ method: task, result }) => {
+    actor?.onCalled?.(called, call => {
+      const { method: task, result } = call;
       host.observer?.onActorCall(task, result);
       if (sent !== undefined) return this.#store(task, [result], node, sent);
       const message = `node ${peers.nameOf(node)} could not take the call "${task}": ${error}`;
-      rejectResults(store, [result], new Failure({ kind: "task", message, task, pid: 0 }));
+      rejectResults(store, resultsOf(call), new Failure({ kind: "task", message, task, pid: 0 }));
     });
   }
 
@@ -373,8 +382,13 @@ export class TaskQueue implements ClusterQueue {
 
   #sentCommand(command: ActorCommand): SentCommand {
     if (!("call" in command)) return command;
-    const { method, caller, args, result, needs = [] } = command.request;
-    const refs = { args: String(args), result: wordsOf(result), needs: needs.map(String) };
+    const { method, caller, args, result, first, needs = [] } = command.request;
+    const refs = {
+      args: String(args),
+      result: wordsOf(result),
+      first: first && wordsOf(first),
+      needs: needs.map(String),
+    };
     const list = readInline(this.#deps.store, args);
     return { call: { number: command.call, method, caller: String(caller), list, ...refs } };
   }

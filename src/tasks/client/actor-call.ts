@@ -8,6 +8,7 @@ import { pendingOf } from "../../store/access.ts";
 import { cancelledCall, rejectResults } from "../protocol/failure.ts";
 import type { ActorId } from "../protocol/messages.ts";
 import type { PoolClient } from "./client.ts";
+import { RefStream } from "./stream.ts";
 import { checkSignal, normalizeTimeout } from "./submit-options.ts";
 
 /**
@@ -62,22 +63,40 @@ function sendCancellations(): void {
 }
 
 /** Sends a call, unless its signal is already aborted, and cancels it if it exceeds the limits. Returns its result. */
-export function callWithin(
+export function callWithin(pool: PoolClient, method: string, limits: CallLimits, send: () => ObjectRef): ObjectRef {
+  if (limits.signal?.aborted) return cancelledResult(pool, method);
+  const result = send();
+  enforce(pool, method, limits, result);
+  return result;
+}
+
+/** Like `callWithin`, for a generator. The limits apply until it has yielded its last value. */
+export function streamWithin(pool: PoolClient, method: string, limits: CallLimits, send: () => RefStream): RefStream {
+  if (limits.signal?.aborted) return new RefStream(cancelledResult(pool, method), cancelledResult(pool, method), pool);
+  const stream = send();
+  const { end, interruption } = stream.limited();
+  enforce(pool, method, limits, end, interruption);
+  return stream;
+}
+
+function cancelledResult<T>({ store }: PoolClient, method: string): ObjectRef<T> {
+  const unsent = pendingOf(store).promise();
+  rejectResults(store, [unsent], cancelledCall(method));
+  return unsent as ObjectRef<T>;
+}
+
+function enforce(
   pool: PoolClient,
   method: string,
   { timeoutMs = Infinity, signal }: CallLimits,
-  send: () => ObjectRef,
-): ObjectRef {
+  result: ObjectRef,
+  interruption?: AbortController,
+): void {
   const { store } = pool;
-  if (signal?.aborted) {
-    const unsent = pendingOf(store).promise();
-    rejectResults(store, [unsent], cancelledCall(method));
-    return unsent;
-  }
-  const result = send();
   const cancel = (exceededMs?: number) => {
     // The caller stores the failure itself, because the actor may be blocked, or may ignore its signal.
     rejectResults(store, [result], cancelledCall(method, 0, exceededMs));
+    interruption?.abort();
     if (cancellations.push(() => pool.cancel(result)) === 1) queueMicrotask(sendCancellations);
   };
   const unsubscribe = signal && whenAborted(signal, cancel);
@@ -87,5 +106,4 @@ export function callWithin(
     // An error here, such as a closed store, also reaches whoever reads the result.
     .catch(ignore)
     .finally(unsubscribe);
-  return result;
 }

@@ -1,5 +1,6 @@
 import { isProxy } from "node:util/types";
 import type { ActorMembers } from "../protocol/messages.ts";
+import { isGenerator } from "./task.ts";
 
 const NAMED_USE = /\bthis\s*\??\.\s*([\p{ID_Continue}$]+)/gu;
 /** Matches `this[key]`, `extend(this)`, `self = this` and so on, but not `this.add.bind(this)`, nor most comments. */
@@ -19,12 +20,7 @@ export function membersOf(object: object, type: abstract new (...args: never[]) 
   const names = new Set<string>();
   const functions = new Set<unknown>();
   let isDynamic = !(object instanceof type);
-  // The last prototype is the `Object.prototype` of some realm, unless the object has none.
-  for (
-    let at = object;
-    at === object || (at !== null && Object.getPrototypeOf(at) !== null);
-    at = Object.getPrototypeOf(at)
-  ) {
+  for (const at of chainOf(object)) {
     isDynamic ||= isProxy(at);
     for (const name of Object.getOwnPropertyNames(at)) {
       const { value, get, set } = Object.getOwnPropertyDescriptor(at, name) ?? {};
@@ -39,7 +35,23 @@ export function membersOf(object: object, type: abstract new (...args: never[]) 
     for (const [, name] of source.matchAll(NAMED_USE)) names.add(name!);
   }
   names.delete("constructor");
-  return { names: [...names], isDynamic };
+  return { names: [...names], isDynamic, generators: generatorsOf(object) };
+}
+
+/** Lists the generator methods of an instance or a prototype, without running its getters. */
+export function generatorsOf(object: object): string[] {
+  const members = new Map<string, unknown>();
+  for (const at of chainOf(object))
+    for (const name of Object.getOwnPropertyNames(at))
+      members.getOrInsert(name, Object.getOwnPropertyDescriptor(at, name)?.value);
+  return [...members.keys().filter(name => typeof members.get(name) === "function" && isGenerator(members.get(name)))];
+}
+
+/** Yields an object and its prototypes, except the last, which is the `Object.prototype` of some realm. */
+function* chainOf(object: object): Generator<object> {
+  yield object;
+  for (let at = Object.getPrototypeOf(object); at && Object.getPrototypeOf(at); at = Object.getPrototypeOf(at))
+    yield at;
 }
 
 /** Whether a handle must offer a method of this name. Without `members`, any name may be one. */

@@ -6,30 +6,36 @@ import type { ObjectRef } from "../../object/ref.ts";
 import { inEmptyContext } from "../../runtime/context/empty-context.ts";
 import { ActorDiedError } from "../protocol/errors.ts";
 import type { ActorAddress, ActorId } from "../protocol/messages.ts";
-import { type ActorCallOptions, type CallLimits, callWithin, checkCallOptions, METHOD } from "./actor-call.ts";
+import {
+  type ActorCallOptions,
+  type CallLimits,
+  callWithin,
+  checkCallOptions,
+  METHOD,
+  streamWithin,
+} from "./actor-call.ts";
 import { mayHaveMethod } from "./actor-members.ts";
 import type { PoolClient } from "./client.ts";
 import { currentContext } from "./context.ts";
 import { findPool } from "./current.ts";
-import type { NoGenerator, Submitted } from "./task.ts";
+import type { RefStream } from "./stream.ts";
+import type { StreamOr, Submitted } from "./task.ts";
 
 type Method = (...args: never[]) => unknown;
 
 type Methods<T> = { [K in keyof T]: T[K] extends Method ? K : never }[keyof T] & string;
 
-type GeneratorAdvice = "an actor's method cannot be a generator: return an array, or use a generator task";
-
-/** An actor's methods, in the form that returns refs to future results. */
+/** An actor's methods, in the form that returns refs to future results. A generator returns a `RefStream`. */
 export type ActorCalls<T> = {
   readonly [K in Methods<T>]: T[K] extends (...args: infer A) => infer R
-    ? (this: NoGenerator<R, GeneratorAdvice>, ...args: Submitted<A>) => ObjectRef<Awaited<R>>
+    ? (...args: Submitted<A>) => StreamOr<R, ObjectRef<Awaited<R>>>
     : never;
 };
 
-/** An actor's methods, which return promises. The same methods under `call` return refs. */
+/** An actor's methods, which return promises, or a `RefStream` for a generator. The same methods under `call` return refs. */
 export type BoundActor<T> = {
   readonly [K in Methods<T>]: T[K] extends (...args: infer A) => infer R
-    ? (this: NoGenerator<R, GeneratorAdvice>, ...args: Submitted<A>) => Promise<Awaited<R>>
+    ? (...args: Submitted<A>) => StreamOr<R, Promise<Awaited<R>>>
     : never;
 } & { readonly call: ActorCalls<T> };
 
@@ -75,8 +81,8 @@ class Reference {
 // Throws a helpful error, instead of "not iterable", when `for await` is used on an actor method's result.
 function rejectIteration(this: Promise<unknown>): never {
   this.catch(() => undefined);
-  const advice = "return an array, or use a generator task";
-  throw new InvalidArgumentError("an actor method cannot be a generator", {}, advice);
+  const advice = "await its result, or declare it as a generator: async *name()";
+  throw new InvalidArgumentError("the actor's method is not a generator function", {}, advice);
 }
 
 // A large result can be lost with the actor's node after the call. Callers should only have to handle ActorDiedError.
@@ -122,6 +128,14 @@ export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimit
       const send = () => pool.callActor(actor, method, args, "call") as ObjectRef;
       return limits === undefined ? send() : callWithin(pool, method, limits, send);
     };
+  const streamMethod =
+    (method: string) =>
+    (...args: readonly unknown[]) => {
+      const send = () => pool.callActor(actor, method, args, "stream") as RefStream;
+      return limits === undefined ? send() : streamWithin(pool, method, limits, send);
+    };
+  const methodOf = (name: string, plain: (method: string) => object) =>
+    actor.generators?.includes(name) ? streamMethod(name) : plain(name);
   const promiseMethod =
     (method: string) =>
     (...args: readonly unknown[]) => {
@@ -140,8 +154,8 @@ export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimit
     return call;
   };
   // `proxy.call` is itself callable, because the actor's class may have a method named `call`.
-  const calls = new Proxy(promiseMethod("call"), {
-    get: (_, name) => (typeof name === "string" ? bound(refMethod(name), name) : undefined),
+  const calls = new Proxy(methodOf("call", promiseMethod), {
+    get: (_, name) => (typeof name === "string" ? bound(methodOf(name, refMethod), name) : undefined),
   });
   const reference = new Reference(actor, pool);
   if (actor.token !== undefined) {
@@ -156,7 +170,7 @@ export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimit
         return (options?: ActorCallOptions) =>
           createProxy(actor, pool, { ...limits, ...checkCallOptions(options) }, creator);
       const isRemote = typeof name === "string" && !Object.hasOwn(target, name) && mayHaveMethod(actor.members, name);
-      return isRemote ? bound(promiseMethod(name), name) : Reflect.get(target, name);
+      return isRemote ? bound(methodOf(name, promiseMethod), name) : Reflect.get(target, name);
     },
     has: (target, name) =>
       name in target ||

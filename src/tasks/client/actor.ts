@@ -21,6 +21,7 @@ import { ActorNameTakenError, ActorNotFoundError } from "../protocol/errors.ts";
 import type { ActorDetails, ActorId, ActorInfo, FoundActor } from "../protocol/messages.ts";
 import type { ActorPlacement } from "../protocol/task-call.ts";
 import { ACTOR_LOOKUP_BACKOFF_MS, ACTOR_NAME_TIMEOUT_MS } from "../timeouts.ts";
+import { generatorsOf } from "./actor-members.ts";
 import { type ActorProxy, createProxy } from "./actor-proxy.ts";
 import type { PoolClient } from "./client.ts";
 import { currentCaller } from "./context.ts";
@@ -277,7 +278,14 @@ export class Actor<C extends ActorType> {
     const { members } = actor;
     const own = Object.getOwnPropertyNames(this.type.prototype ?? {}).filter(name => name !== "constructor");
     const all = members && { members: { ...members, names: [...new Set([...members.names, ...own])] } };
-    return createProxy({ ...id, ...all }, pool, undefined, currentCaller()) as ActorProxy<InstanceType<C>>;
+    const added = generatorsOf(this.type.prototype ?? {}).filter(name => !members?.names.includes(name));
+    const generators = [...(members?.generators ?? []), ...added];
+    return createProxy(
+      { ...id, ...all, ...(generators.length > 0 && { generators }) },
+      pool,
+      undefined,
+      currentCaller(),
+    ) as ActorProxy<InstanceType<C>>;
   }
 }
 

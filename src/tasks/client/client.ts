@@ -381,8 +381,9 @@ export abstract class PoolClient implements TaskPool {
     if (signal !== undefined) this.#signals.watch(signal, results[0]!);
   }
 
-  /** @internal Returns a ref to the result of a "call", or a promise for the value of a "run". */
-  callActor(actor: ActorId, method: string, args: readonly unknown[], kind: "call" | "run"): unknown {
+  /** @internal Returns a ref to the result of a "call", a promise for the value of a "run", or a `RefStream`. */
+  callActor(actor: ActorId, method: string, args: readonly unknown[], form: "call" | "run" | "stream"): unknown {
+    const kind = form === "stream" ? "call" : form;
     const key = keyOf(actor);
     const own = this.beginCall(key);
     this.checkOpen();
@@ -394,21 +395,25 @@ export abstract class PoolClient implements TaskPool {
     let stored: ObjectRef | undefined;
     const send = (args: ObjectRef) => {
       stored = args;
-      this.sendCall({ number, node }, { method, args, needs, result: results[0]!, actorCall, caller });
+      const first = results[1] && refsOf(this.store).borrow(results[1]);
+      this.sendCall({ number, node }, { method, args, needs, result: results[0]!, first, actorCall, caller });
     };
-    const request = { name: method, kind, key, priority: 0, actor, results, resultCount: 1, send };
+    const resultCount = form === "stream" ? 2 : 1;
+    const request = { name: method, kind, key, priority: 0, actor, results, resultCount, send };
     const sent = this.#request(own, request, withContext(args, captureContext()), concurrency)?.then(() => results[0]!);
     // Release the ref explicitly, or the freed arguments would occupy a table entry until the next GC.
     if (sent !== undefined) return own.deliver(this.#valueOf(sent, results).finally(() => stored?.[Symbol.dispose]()));
     if (kind === "run") return own.deliver(this.#valueOf(results[0]!, results));
-    this.shutdown.unread.watch(own, results[0]!);
-    return results[0]!;
+    this.shutdown.unread.watch(own, results[0]!, results);
+    if (form === "call") return results[0]!;
+    return new RefStream(results[0] as ObjectRef<number>, results[1] as ObjectRef<StreamCell>, this, key);
   }
 
   /** @internal Stops an actor once its calls have finished. @throws (rejects) UnfinishedCallsError, TaskError */
   async disposeActor(actor: ActorAddress): Promise<void> {
     const deadline = now() + timeouts.closeMs;
     this.abandonment(keyOf(actor))?.();
+    using _ = this.streams.cancelUnread(keyOf(actor), this);
     const flushed = this.sender.flush(actor, deadline);
     const unsent = flushed === undefined ? 0 : await flushed;
     const count = unsent + (await this.ask("endActor", { actor, waitMs: Math.max(0, Math.ceil(deadline - now())) }));
@@ -584,6 +589,12 @@ export abstract class PoolClient implements TaskPool {
     const bound = (given as { [METHOD]?: BoundMethod } | undefined)?.[METHOD];
     if (bound !== undefined && bound.pool.store.name !== this.store.name)
       throw new InvalidArgumentError(`the actor belongs to another pool`, {}, `call that pool's ${method}`);
+    if (bound?.actor.generators?.includes(bound.method))
+      throw new InvalidArgumentError(
+        `${method} cannot run the generator "${bound.method}"`,
+        {},
+        "call it for each item",
+      );
     const target = bound ?? unbind(given, method, this);
     const signal = "task" in target ? target.options.signal : target.limits?.signal;
     return { target, settings: checkMap(method, items, options, signal) };

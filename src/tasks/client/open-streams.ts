@@ -2,7 +2,7 @@ import { timeouts } from "../../base/timeouts.ts";
 import { collectIfDue } from "../../gc/thread.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { inEmptyContext } from "../../runtime/context/empty-context.ts";
-import { coalesced, now } from "../../runtime/time/clock.ts";
+import { coalesced, now, startInterval } from "../../runtime/time/clock.ts";
 import { storeOfRef } from "../../store/access.ts";
 import { isPending, isStored } from "../protocol/arguments.ts";
 import { UNREAD_STREAM_POLL_MS } from "../timeouts.ts";
@@ -16,6 +16,8 @@ export interface StreamUse {
   cell: ObjectRef;
   /** The pool that has submitted or read the stream here, if any. */
   pool?: WeakRef<Canceller & { readonly streams: OpenStreams }>;
+  /** For a method's stream, the `keyOf` its actor. */
+  readonly actor: string | undefined;
   /** False if another process may read the stream. */
   isPrivate: boolean;
   /** Whether `done` was accessed, so that another call may depend on it. */
@@ -38,6 +40,17 @@ export class OpenStreams extends Set<StreamUse> {
   /** Removes the streams that no other process or call can be waiting for, and returns the results of their tasks. */
   takePrivate(): ObjectRef[] {
     return [...this.values().filter(use => use.isPrivate && !use.isAwaited && this.delete(use))].map(({ end }) => end);
+  }
+
+  /** Until it is disposed of, cancels the generators of an actor that nothing reads, because they would never finish. */
+  cancelUnread(actor: string, pool: Canceller): Disposable {
+    const cancel = () => {
+      const unread = this.values().filter(use => use.actor === actor && use.isPrivate && !use.isAwaited);
+      for (const use of unread.toArray().reverse()) if (!isBeingRead(use) && this.delete(use)) pool.cancel(use.end);
+    };
+    cancel();
+    const timer = startInterval(cancel, UNREAD_STREAM_POLL_MS).unref();
+    return { [Symbol.dispose]: () => timer.cancel() };
   }
 }
 

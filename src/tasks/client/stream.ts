@@ -1,4 +1,4 @@
-import { FreedError, InvalidArgumentError, ObjectLostError } from "../../base/errors.ts";
+import { AbortedError, FreedError, InvalidArgumentError, ObjectLostError } from "../../base/errors.ts";
 import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
@@ -24,7 +24,7 @@ export interface StreamCell {
 }
 
 /**
- * The values of a generator task, as refs. They arrive while the task runs, which stays at most 32 values ahead of the
+ * The values of a generator task or of an actor's generator method, as refs. They arrive while the task runs, which stays at most 32 values ahead of the
  * reader (two if they are large). A stream can be read once, by one reader, which may be another task or an actor. The
  * generator is cancelled once nothing holds a copy of the stream that could still be read.
  *
@@ -41,14 +41,17 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
   #cell: ObjectRef<StreamCell | null>;
   #isBeingRead = false;
   readonly #use: StreamUse;
+  /** Aborted once the caller has failed `#end` itself. */
+  #interruption: AbortController | undefined;
 
-  /** @internal `pool` is passed for the stream that `submit` returns, and not for its copies. */
-  constructor(end: ObjectRef<number>, first: ObjectRef<StreamCell | null>, pool?: StreamPool) {
+  /** @internal `pool` and `actor` are passed for the stream that a call returns, and not for its copies. */
+  constructor(end: ObjectRef<number>, first: ObjectRef<StreamCell | null>, pool?: StreamPool, actor?: string) {
     this.#end = end;
     this.#cell = first;
     this.#use = {
       end: weakCopyOf(end, end.home),
       cell: weakCopyOf(first),
+      actor,
       isPrivate: pool !== undefined,
       isAwaited: false,
       readAt: -Infinity,
@@ -114,6 +117,12 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
     }
   }
 
+  /** @internal For a caller that enforces limits itself, because an actor is never killed for exceeding them. */
+  limited(): { end: ObjectRef; interruption: AbortController } {
+    this.#interruption = new AbortController();
+    return { end: this.#end, interruption: this.#interruption };
+  }
+
   /** @internal */
   [REDUCE](): unknown[] {
     // Another process may read the stream from now on, so dropping this copy must not cancel the task.
@@ -124,12 +133,16 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
   // Reads the next cell of the list. If the worker has died, throws the task's error rather than "object lost".
   async #readCell(store: Store): Promise<StreamCell | null> {
     const cell = this.#cell;
+    const signal = this.#interruption?.signal;
     try {
-      const value = await store.get(cell);
+      // The call may have finished just in time, in which case this does not throw.
+      if (signal?.aborted) await store.get(this.#end);
+      const value = await store.get(cell, signal?.aborted === false ? { signal } : undefined);
       // Free the cell, whose refs would keep the values alive, even on another node. Only one reader can do that.
       if (value !== null && !store.free(cell)) throw secondReaderError();
       return value;
     } catch (error) {
+      if (error instanceof AbortedError) return await this.#readCell(store);
       if (error instanceof FreedError) throw secondReaderError();
       if (error instanceof ObjectLostError) await store.get(this.#end);
       throw error;

@@ -64,6 +64,19 @@ type Yielding<T = unknown> = (Iterator<T> & Iterable<T>) | (AsyncIterator<T> & A
 /** The type of `this` for a method that cannot call a function that returns `R` if that is a generator. */
 export type NoGenerator<R, Advice> = IfSome<Awaited<R>, Yielding, Advice, unknown>;
 
+/**
+ * `RefStream` if `R` is what a generator function returns, and otherwise `Else`. While `R` is a type parameter, `IsKnown` is
+ * not inferred, so generic code can use the result as `Else`.
+ */
+export type StreamOr<R, Else> =
+  IsAnyOrNever<R> extends true
+    ? Else
+    : [R, true] extends [Yielding<infer T>, infer IsKnown]
+      ? IsKnown extends true
+        ? RefStream<T>
+        : never
+      : Else;
+
 /** Detects `any` and `never`, which would otherwise match the generator branch of `Results`. */
 type IsAnyOrNever<T> = [T] extends [never] ? true : 0 extends 1 & T ? true : false;
 

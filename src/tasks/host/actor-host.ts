@@ -486,11 +486,12 @@ export class ActorHost {
       return;
     }
     this.#process.child.send({
-      call: calls.map(({ number, request: { method, args, result } }) => ({
+      call: calls.map(({ number, request: { method, args, result, first } }) => ({
         job: number,
         method,
         args: wordsOf(args),
         result: wordsOf(result),
+        first: first && wordsOf(first),
       })),
     });
   }
@@ -519,6 +520,7 @@ export class ActorHost {
         if (this.isAbandoned) this.abandon();
       },
       onUnsent: number => this.#state.markUnsent(number),
+      callOf: number => this.#state.calls.get(number)?.request,
       onCalled: (number, collect) => {
         const call = this.#state.calls.get(number);
         if (call?.state !== "sent") return;

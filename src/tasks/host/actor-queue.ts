@@ -7,7 +7,7 @@ import { PendingResults } from "../client/signals.ts";
 import { freeArguments, isPending, outcomeOf } from "../protocol/arguments.ts";
 import { cancelledCall, type Failure, rejectResults } from "../protocol/failure.ts";
 import { CONSTRUCTOR_CALL } from "../protocol/messages.ts";
-import type { MethodCall } from "../protocol/task-call.ts";
+import { type MethodCall, resultsOf } from "../protocol/task-call.ts";
 import type { ActorState, QueuedCall } from "../state-machine/actor.ts";
 
 /** A batch of this many calls is sent immediately, so that the actor can work while the caller submits more. */
@@ -109,7 +109,7 @@ export class ActorQueue {
   }
 
   fail(call: Call, failure: Failure): void {
-    rejectResults(this.#store, [call.request.result], failure);
+    rejectResults(this.#store, resultsOf(call.request), failure);
     this.cancelSubtasks(call.number);
     this.remove(call, false);
   }

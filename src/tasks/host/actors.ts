@@ -11,7 +11,7 @@ import type { Store } from "../../store/store.ts";
 import { freeArguments, isPending } from "../protocol/arguments.ts";
 import { nameTakenError, rejectResults } from "../protocol/failure.ts";
 import type { ActorId, ActorInfo, ActorRules, FoundActor } from "../protocol/messages.ts";
-import type { MethodCall } from "../protocol/task-call.ts";
+import { type MethodCall, resultsOf } from "../protocol/task-call.ts";
 import { UNREACHABLE_ACTOR_POLL_MS } from "../timeouts.ts";
 import {
   type ActorCondition,
@@ -132,7 +132,9 @@ export class Actors {
   countCalls(owner: number | undefined, max: number, isAll: boolean): number {
     const calls = this.#hosts
       .values()
-      .flatMap(({ queue }) => (isAll ? queue.state.calls.values() : queue.wantedCalls()));
+      .flatMap(({ queue }) =>
+        isAll ? queue.state.calls.values() : queue.wantedCalls().filter(({ request }) => !request.first),
+      );
     const own = calls.filter(({ request }) => owner === undefined || request.owner === owner);
     return own.take(max).reduce(count => count + 1, 0);
   }
@@ -236,7 +238,7 @@ export class Actors {
       return;
     }
     const ended = this.#ended.get(actor) ?? { type: "?", why: "it has stopped, or its server has restarted", pid: 0 };
-    rejectResults(this.#store, [call.result], actorGone(`${ended.type}.${call.method}`, ended));
+    rejectResults(this.#store, resultsOf(call), actorGone(`${ended.type}.${call.method}`, ended));
     freeArguments(this.#store, call.args);
   }
 

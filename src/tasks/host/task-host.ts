@@ -33,7 +33,7 @@ import type {
   SubmitMessage,
   Welcome,
 } from "../protocol/messages.ts";
-import type { ActorCommand, MethodCall, TaskCall } from "../protocol/task-call.ts";
+import { type ActorCommand, type MethodCall, resultsOf, type TaskCall } from "../protocol/task-call.ts";
 import { awaitedBy } from "../scheduler/explain.ts";
 import { Scheduler, type SchedulerOptions } from "../scheduler/scheduler.ts";
 import { isCancelled } from "../state-machine/cancel.ts";
@@ -425,11 +425,24 @@ export class TaskHost {
       // Negate the client's ID so that it cannot collide with a job number, which is positive.
       const caller = actor?.number ?? sent.caller ?? -owner;
       const origin = actor?.originOf(sent.actorCall) ?? (owner === 0 ? this.originOf(caller) : undefined);
-      this.#attempt(store, method, [sent.result], false, ([result]) => {
+      this.#attempt(store, method, resultsOf(sent), false, ([result, cell]) => {
+        // Only its readers may hold a stream.
+        if (cell !== undefined) this.release(cell);
+        const first = cell && refsOf(store).borrow(cell);
         const args = refsOf(store).bind(refAt(sent.args));
         const needs = sent.needs?.map(words => refsOf(store).borrowAt(words));
         const owner = actor?.owner ?? (caller > 0 ? this.scheduler.jobs.get(caller)?.owner : -caller);
-        this.callActor(address, { method, args, result: result!, caller, owner, needs, isReceived: true, origin });
+        this.callActor(address, {
+          method,
+          args,
+          result: result!,
+          first,
+          caller,
+          owner,
+          needs,
+          isReceived: true,
+          origin,
+        });
       });
       client.send({ taken: 1 });
     },

@@ -18,7 +18,7 @@ import {
   type Welcome,
   wordsOf,
 } from "../protocol/messages.ts";
-import type { MethodCall, NewActor, TaskCall } from "../protocol/task-call.ts";
+import { type MethodCall, type NewActor, resultsOf, type TaskCall } from "../protocol/task-call.ts";
 import type { Request } from "./request.ts";
 
 /** Maximum calls per message, so that a large batch does not block the host for long. */
@@ -109,11 +109,12 @@ export class LinkedPool extends PoolClient {
   protected sendCall(actor: ActorAddress, call: MethodCall): void {
     const { method, args, result, actorCall } = call;
     const [caller, needs] = [(call.caller as number) || undefined, call.needs?.map(wordsOf)];
+    const first = call.first && wordsOf(call.first);
     const message = {
-      callActor: { actor, method, args: wordsOf(args), result: wordsOf(result), caller, needs, actorCall },
+      callActor: { actor, method, args: wordsOf(args), result: wordsOf(result), first, caller, needs, actorCall },
       isUnhurried: this.#hasAmpleQueue || undefined,
     };
-    this.request({ message, results: [result], inputs: [args] });
+    this.request({ message, results: resultsOf(call), inputs: [args] });
   }
 
   /** @internal */

@@ -185,6 +185,8 @@ export const isActorMembers = is.object({
   names: is.array(is.string),
   /** It may also get methods with other names. */
   isDynamic: is.boolean,
+  /** The methods that are generator functions. */
+  generators: is.array(is.string),
 });
 
 /** Sent to an actor's owner node when its process has died, or (with `hasWith`) its constructor has returned. */
@@ -244,6 +246,8 @@ export interface CallMessage {
   readonly method: string;
   readonly args: RefWords;
   readonly result: RefWords;
+  /** See `MethodCall`. */
+  readonly first?: RefWords | undefined;
 }
 
 /** Describes a host to its clients. */
@@ -386,6 +390,8 @@ export interface ActorId extends ActorAddress {
   readonly hasWith?: boolean;
   /** Missing if the actor was found before its constructor had returned. */
   readonly members?: ActorMembers | undefined;
+  /** The methods whose calls return a stream. Only set for a handle. */
+  readonly generators?: readonly string[];
   /** Default: 1. */
   readonly concurrency?: number;
   /** Set if it has `cpus`, `resources` or `near`. */
@@ -415,6 +421,7 @@ const isActorCall = is.object({
   method: is.string,
   args: isRefWords,
   result: isRefWords,
+  first: is.optional(isRefWords),
   caller: is.optional(is.count),
   /** See `SubmitMessage`. */
   actorCall: is.optional(is.count),

@@ -57,6 +57,8 @@ export interface MethodCall {
   readonly method: string;
   readonly args: ObjectRef;
   readonly result: ObjectRef;
+  /** For a generator, a non-owning ref to the first cell of its stream. `result` is then the stream's `done`. */
+  readonly first?: ObjectRef | undefined;
   readonly caller: Caller;
   /** The client on whose behalf the call was made, if it is one of this host. */
   readonly owner?: number | undefined;
@@ -70,6 +72,11 @@ export interface MethodCall {
   readonly origin?: { readonly pid?: number; isInterrupted(): boolean } | undefined;
   /** For a call from another node, runs instead of freeing its refs. `isReturned` means that the call never started. */
   readonly onEnd?: (isReturned: boolean) => void;
+}
+
+/** The results of an actor call, in the order of `TaskCall.results`. */
+export function resultsOf<Ref>({ result, first }: { readonly result: Ref; readonly first?: Ref | undefined }): Ref[] {
+  return first === undefined ? [result] : [result, first];
 }
 
 /** The options of an actor that is placed like a task. */
@@ -99,5 +106,7 @@ export interface ActorJob {
   onStatus?(status: ActorStatus): void;
   /** Called for each call that had not been sent yet when the actor's node was lost. */
   onUnsent?(number: number): void;
+  /** Returns the call of a generator whose first cell is ready on the actor's node, unless that call has ended. */
+  callOf?(number: number): MethodCall | undefined;
   onCalled?(number: number, collect: (call: MethodCall) => void): void;
 }

@@ -1,11 +1,13 @@
 import { isPromise } from "node:util/types";
 import { showValue } from "../../base/arguments.ts";
 import { attempt } from "../../base/attempt.ts";
+import { timeouts } from "../../base/timeouts.ts";
+import { warnOnce } from "../../base/warnings.ts";
 import { reader } from "../../codec/automatic/reader.ts";
 import { refAt } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { inEmptyContext } from "../../runtime/context/empty-context.ts";
-import { nextTurn, now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
+import { nextTurn, now, startInterval, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { type Actor, type ActorType, actorProcess, definedActors } from "../client/actor.ts";
@@ -23,6 +25,7 @@ import {
   CONSTRUCTOR_CALL,
   type FromWorker,
 } from "../protocol/messages.ts";
+import { resultsOf } from "../protocol/task-call.ts";
 import { ACTOR_MESSAGE_POLL_MS, ACTOR_REPORT_DELAY_MS } from "../timeouts.ts";
 import { importModule } from "./import-module.ts";
 import { outsideReplay } from "./replay.ts";
@@ -75,6 +78,8 @@ export class ActorRunner {
   /** Calls finished since the last report. */
   readonly #done: number[] = [];
   #timer: Timeout | undefined;
+  /** The number of generators that wait for their readers. */
+  #pausedCount = 0;
 
   /** `onFailure` is called if the actor cannot be constructed, and `onIdle` when a call that arrived alone has finished. */
   constructor(
@@ -115,8 +120,9 @@ export class ActorRunner {
     const isOld = 2 * job < (this.#queue[0]?.job ?? 0) + (this.#queue.at(-1)?.job ?? 0);
     const at = this.#queue[isOld ? "findIndex" : "findLastIndex"](call => call.job === job);
     if (at < 0) return;
-    const [{ method, result }] = this.#queue.splice(at, 1) as [CallMessage];
-    rejectResults(this.#store, [refAt(result)], cancelledCall(`${this.#message.type}.${method}`));
+    const [call] = this.#queue.splice(at, 1) as [CallMessage];
+    const results = resultsOf(call).map(words => refAt(words));
+    rejectResults(this.#store, results, cancelledCall(`${this.#message.type}.${call.method}`));
     this.#report(job);
   }
 
@@ -211,13 +217,16 @@ export class ActorRunner {
 
   readonly #callNext = () => this.#call(this.#object!, this.#queue.shift()!);
 
-  async #call(object: Instance, { job, method, args, copiedArgs, result }: QueuedCall): Promise<void> {
+  async #call(object: Instance, queued: QueuedCall): Promise<void> {
+    const { job, method, args, copiedArgs, result, first } = queued;
     const run = (...values: never[]) => {
       if (typeof object[method] !== "function" || method === "constructor")
         throw new TypeError(`the actor has no method "${method}"`);
       const value = (object[method] as (...args: unknown[]) => unknown).apply(object, values);
-      if (!isIterator(value)) return value;
-      throw new TypeError(`actor method "${method}" is a generator, but only tasks can be: return an array`);
+      if (isIterator(value) === (first !== undefined)) return value;
+      if (first !== undefined) throw new TypeError(`"${method}" is no generator any more: look the actor up again`);
+      const advice = `Declare it as async *${method}(), or return an array`;
+      throw new TypeError(`"${method}" returned an iterator, but the handle knows no such generator method. ${advice}`);
     };
     const task = `${this.#message.type}.${method}`;
     const call = {
@@ -225,7 +234,8 @@ export class ActorRunner {
       args: refsOf(this.#store).borrowAt(args),
       copiedArgs,
       makeRoom: this.#moveQueuedArguments,
-      results: [refsOf(this.#store).borrowAt(result)],
+      results: resultsOf(queued).map(words => refsOf(this.#store).borrowAt(words)),
+      onPause: first && (() => this.#watchPause(task)),
       mayRetry: false,
       assignment: this.#assignmentOf(job),
       onFailure: this.#message.reportsErrors ? this.#errorReporter(task) : undefined,
@@ -241,11 +251,28 @@ export class ActorRunner {
     }
     // Wait until the error is stored: after a crash, the host assumes that only the oldest pending calls had started.
     if (outcome !== "done" && isPending(this.#store, call.results[0]!))
-      await this.#store.wait(call.results).catch(ignore);
+      await this.#store.wait([call.results[0]!]).catch(ignore);
     this.#running.delete(job);
     this.#report(job);
     this.#next();
     if (this.#wasLone && this.#running.size === 0) this.#onIdle?.();
+  }
+
+  // A reader that awaits another call of this actor within its loop would otherwise hang silently.
+  #watchPause(task: string): () => void {
+    const check = () => {
+      const [next] = this.#queue;
+      if (next === undefined || this.#pausedCount < this.#message.concurrency) return;
+      const what = `An actor may be deadlocked: the generator "${withoutFingerprints(task)}" waits for its reader, and a call of "${next.method}" waits for the generator`;
+      const advice = "Read the stream to its end before you await another call, or raise the actor's concurrency";
+      warnOnce("PLASMID_STALLED", task, () => `${what}. ${advice}.`);
+    };
+    const timer = startInterval(check, timeouts.actorWarningMs).unref();
+    this.#pausedCount++;
+    return () => {
+      this.#pausedCount--;
+      timer.cancel();
+    };
   }
 
   #errorReporter(task: string): (failure: Failure) => void {

@@ -22,7 +22,7 @@ import { fulfilWhenFits, type PendingResults, type UsedArguments } from "./fulfi
 import { sendStream } from "./send-stream.ts";
 
 /** A call that a worker, an actor or the host itself runs. */
-export interface RunnableCall extends Pick<UsedArguments, "makeRoom"> {
+export interface RunnableCall extends Pick<UsedArguments, "makeRoom">, Pick<PendingResults, "onPause"> {
   readonly task: string;
   /** The job number assigned by the host. */
   readonly job?: number;
@@ -115,7 +115,7 @@ async function callFunction(
   onSent: (sent: TaskFunction) => void,
 ): Promise<Delivery | undefined> {
   const { task, job, args, results, mayStart, onStored, onFailure, retriesOnCrash = false } = runnable;
-  const { mayRetry, makeRoom } = runnable;
+  const { mayRetry, makeRoom, onPause } = runnable;
   const stored = (await (runnable.copiedArgs ?? store.get(args))) as ArgumentList;
   const each = runnable.each ?? stored.each;
   const list = stored.slice(defined === undefined ? 1 : 0);
@@ -131,7 +131,8 @@ async function callFunction(
   const { context } = stored;
   const errors: unknown[] | undefined = context && [];
   const used = { args, isNeeded: retriesOnCrash, makeRoom, code: defined === undefined ? stored[0] : undefined };
-  const resultsOf = { task, results, onFailure, errors, cancellation, used, isChunk: each && list.length > 1 };
+  const isChunk = each && list.length > 1;
+  const resultsOf = { task, results, onFailure, errors, cancellation, used, onPause, isChunk };
   // Store the results inside the task's context, because a generator's body runs during `storeResults`.
   const deliver = (value: unknown): Delivery => {
     const waits = running.hooks && [...running.hooks.values()].flatMap(hook => hook() ?? []);

@@ -27,7 +27,7 @@ const MIN_CAPACITY = 2 ** 20;
  */
 export async function sendStream(
   store: Store,
-  { task, results, cancellation, used, errors }: PendingResults,
+  { task, results, cancellation, used, errors, onPause }: PendingResults,
   values: AnyIterator,
   retryOn: ((error: unknown) => boolean) | undefined,
 ): Promise<Outcome> {
@@ -54,13 +54,14 @@ export async function sendStream(
     if (isUnread) cancellation.abort();
     return cancellation.signal.aborted;
   };
+  const hasLeft = () => checkpoint !== undefined && isStored(store, checkpoint) && store.peek(checkpoint) === false;
   const poll = startInterval(() => {
     // A process that has died may have been the last to hold the stream.
     gateOf(store).tryNow(() => store.closed || maintenanceOf(store).reap());
     shouldStop();
   }, UNREAD_STREAM_POLL_MS).unref();
   try {
-    while (!shouldStop()) {
+    while (!shouldStop() && !hasLeft()) {
       const turn = ownTurn();
       if (turn !== undefined) await turn;
       const stored = await whenReturned(resume, ({ done, value }) => {
@@ -88,7 +89,7 @@ export async function sendStream(
       next[Symbol.dispose]();
       cell = next;
       // Pause until the reader has moved past the previous group of values, so that at most two groups are unread.
-      if (last === undefined || (await waitForReader(store, last, cancellation.signal))) continue;
+      if (last === undefined || (await waitForReader(store, last, cancellation.signal, onPause?.()))) continue;
       checkpoint = last;
       break;
     }
@@ -110,7 +111,6 @@ export async function sendStream(
     rejectResults(store, [ref], new Failure({ kind: "cancelled", message, task, pid: process.pid, isRequested: true }));
   };
   // A reader that has left its loop has asked for the end, however the generator then came to stop.
-  const hasLeft = () => checkpoint !== undefined && isStored(store, checkpoint) && store.peek(checkpoint) === false;
   if (cancellation.isAbandoned || (!isDone && cancellation.signal.aborted && !hasLeft())) {
     if (count > 0) pendingOf(store).fail(cell, Code.LOST);
     if (!isUnread) return "cancelled";
@@ -125,11 +125,18 @@ export async function sendStream(
 }
 
 /** Pauses a generator until its reader asks for more. Returns false if the reader stopped or the task was cancelled. */
-async function waitForReader(store: Store, checkpoint: ObjectRef, signal: AbortSignal): Promise<boolean> {
+async function waitForReader(
+  store: Store,
+  checkpoint: ObjectRef,
+  signal: AbortSignal,
+  onResume?: () => void,
+): Promise<boolean> {
   try {
     return (await store.get(checkpoint, { signal })) === true;
   } catch (error) {
     if (signal.aborted) return false;
     throw error;
+  } finally {
+    onResume?.();
   }
 }

@@ -1,0 +1,41 @@
+/** What actors can do in one pool, they can do on each route that a call takes through a cluster. */
+import { afterAll, beforeAll, describe } from "bun:test";
+import { join } from "node:path";
+import { root } from "../../../scripts/paths.ts";
+import { type ConnectedPool, Pool } from "../../../src/tasks/index.ts";
+import { withoutDirectory } from "../../support/directory.ts";
+import { testGeneratorMethods } from "../../tasks/stream-checks.ts";
+import { Tokens } from "../../tasks/streaming-actors.ts";
+import { TestCluster } from "../cluster.ts";
+
+const OPTIONS = ["--capacity", "16MiB", "--workers", "1", "--modules", join(root, "spec")];
+const GPU = { resources: { gpu: 1 } };
+
+describe.skipIf(withoutDirectory)("in a cluster", () => {
+  const stack = new AsyncDisposableStack();
+  /** The tests call from n0. Only n2 has GPUs. */
+  let [pool, other]: ConnectedPool[] = [];
+  beforeAll(async () => {
+    const cluster = stack.use(await TestCluster.start(2, OPTIONS));
+    await cluster.add([...OPTIONS, "--resources", "gpu=2", "--node-name", "n2"]);
+    await cluster.untilComplete();
+    other = stack.use(await Pool.connect("main", { directory: cluster.nodes[1]!.folder.path }));
+    pool = stack.use(await Pool.connect("main", { directory: cluster.nodes[0]!.folder.path }));
+  }, 60_000);
+  afterAll(() => stack.disposeAsync());
+
+  describe.each([
+    ["placed on another node", false, GPU],
+    ["created on another node", true, {}],
+    ["created on a second node and placed on a third", true, GPU],
+  ])("an actor that was %s", (_, isOfOther, placement) => {
+    testGeneratorMethods(
+      () => pool!,
+      async options => {
+        const name = crypto.randomUUID();
+        await Tokens.create({ ...options, ...placement, name, pool: isOfOther ? other : pool });
+        return await Tokens.lookup(name);
+      },
+    );
+  });
+});
