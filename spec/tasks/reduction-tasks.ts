@@ -30,6 +30,12 @@ export const meeting = task(import.meta, "meeting", async (value: number, count:
   return new Float64Array(LEAF_BYTES / 8).fill(value);
 });
 
+/** Like `leaf`, but first waits for a name. */
+export const afterName = task(import.meta, "afterName", async (name: string, value: number) => {
+  await Pool.current.store.get(name);
+  return new Float64Array(LEAF_BYTES / 8).fill(value);
+});
+
 /** Submits a reduction level by level from within a task. */
 export const reduceInside = task(import.meta, "reduceInside", (count: number) => {
   let level = Array.from({ length: count }, (_, i) => leaf.submit(i, LEAF_BYTES));

@@ -7,7 +7,8 @@ import { ServeProcess, TestFolder } from "../../server/serve.ts";
 import { scaled } from "../../support/long.ts";
 import { ownTimeouts, timeoutsEnv } from "../../support/timeouts.ts";
 import { FOREVER_MS, until } from "../../support/until.ts";
-import { counted, LEAF_BYTES, lastOf, leaf, meeting, merge, number } from "../reduction-tasks.ts";
+import { add } from "../defined.ts";
+import { afterName, counted, LEAF_BYTES, lastOf, leaf, meeting, merge, number } from "../reduction-tasks.ts";
 import { fold, leaves, reduce, reduceWaiting, reductions, sumBelow } from "../reductions.ts";
 
 /** The leaves take two or four times the capacity of the store. */
@@ -70,10 +71,32 @@ test("independent tasks with large results start by priority, then in order", as
   expect(starts).toEqual(starts.map((_, i) => i));
 }, 60_000);
 
+test.each([
+  ["16MiB", false],
+  ["16MiB", true],
+  ["512MiB", false],
+])(
+  "in a store of %s, a slow call returns before a later graph that waits for it (joined: %p)",
+  async (capacity, isJoined) => {
+    await using pool = await Pool.open("first", { workers: 2, capacity, lifetime: "last-close", directory });
+    const first = lastOf.submit(afterName.submit("started", 1));
+    // A few leaves finish, and the others wait for what the caller derives from the first result.
+    const level = Array.from({ length: 256 }, (_, i) =>
+      i < 8 ? leaf.submit(i, LEAF_BYTES) : afterName.submit("factor", i),
+    );
+    const root = reduce(level, 2, false);
+    const last = isJoined ? add.submit(root, first) : add.submit(root, 1);
+    await until(() => pool.progress().done >= 8);
+    pool.store.put(true, { name: "started" });
+    pool.store.put(await pool.get(first), { name: "factor" });
+    expect(await pool.get(last)).toBe(sumBelow(256) + 1);
+  },
+  60_000,
+);
+
 test("a held task can be cancelled, and the pool goes on", async () => {
   await using pool = await open("cancelled", 2);
-  // Without a priority, a slow leaf lets the plan put this behind the graph, which cannot finish before it.
-  const first = lastOf.with({ priority: 1 }).submit(leaf.submit(1, LEAF_BYTES));
+  const first = lastOf.submit(leaf.submit(1, LEAF_BYTES));
   const level = leaves(COUNT);
   // Its second argument keeps it from finishing, even if the worker of `first` is slow.
   const last = merge.submit(level.pop()!, meeting.submit(0, 2));

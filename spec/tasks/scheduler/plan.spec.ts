@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
-import { Plan, Step } from "../../../src/tasks/scheduler/plan.ts";
+import { Plan } from "../../../src/tasks/scheduler/plan.ts";
+import { Step } from "../../../src/tasks/scheduler/step.ts";
 import { scaled } from "../../support/long.ts";
 import { type Random, randomFrom } from "../../support/random.ts";
 
@@ -12,9 +13,10 @@ const sizeOf = (task: string) => (task === "small" ? 0 : SIZE);
 
 class Graph {
   readonly plan = new Plan(sizeOf);
+  #count = 0;
 
   add(inputs: readonly Step[] = [], task = "large", priority = 0): Step {
-    const step = new Step(task, priority);
+    const step = new Step(task, priority, ++this.#count);
     for (const input of inputs) step.read(input, false);
     this.plan.add(step);
     return step;
@@ -38,7 +40,7 @@ class Graph {
     let peak = 0;
     while (plan.steps.size > 0) {
       if (plan.isStale || random(200) === 0) {
-        plan.sort();
+        plan.sort(LIMITS.share);
         queued = [];
       }
       queued.push(...plan.release(LIMITS));
@@ -56,7 +58,7 @@ class Graph {
       plan.end(step, sizeOf(step.task));
       for (const other of stored) if (other.consumers.size === 0) stored.delete(other);
     }
-    expect(plan.chargedBytes).toBe(0);
+    expect([plan.chargedBytes, plan.storedBytes, plan.activeCount]).toEqual([0, 0, 0]);
     return peak;
   }
 }
@@ -104,7 +106,8 @@ test.each(SHAPES)("%s needs little more space than on one worker", (_, needed, b
     const random = randomFrom(seed);
     const graph = new Graph();
     build(graph, random);
-    expect(graph.run(random)).toBeLessThanOrEqual(Math.max(needed, SHARE) + LIMITS.window + WORKERS);
+    // The oldest calls run first while they fit in half of the share.
+    expect(graph.run(random)).toBeLessThanOrEqual(Math.max(needed + SHARE / 2, SHARE) + LIMITS.window + WORKERS);
   }
 });
 
@@ -123,7 +126,7 @@ test("every random graph finishes", () => {
 });
 
 function releasedOf({ plan }: Graph): number[] {
-  plan.sort();
+  plan.sort(LIMITS.share);
   return plan.release(LIMITS).map(({ sequence }) => sequence);
 }
 
@@ -158,10 +161,27 @@ test("a graph with a higher priority goes before an older one", () => {
 
 test("a step whose refs are nested is released along with its inputs", () => {
   const graph = new Graph();
-  const step = new Step("large", 0);
+  const step = new Step("large", 0, 3);
   for (const leaf of graph.leaves(2)) step.read(leaf, true);
   graph.plan.add(step);
   expect(releasedOf(graph)).toEqual([1, 2, 3]);
+});
+
+test("a graph whose results fit in the share keeps the order of submission", () => {
+  const graph = new Graph();
+  graph.reduce(shuffled(graph.leaves(SHARE), randomFrom(1)), 2);
+  expect(releasedOf(graph)).toEqual(upTo(SHARE));
+});
+
+test("while producers are paused, the steps that free what they take still run", () => {
+  const graph = new Graph();
+  const sample = graph.add();
+  const mean = graph.add([sample]);
+  graph.leaves(100);
+  graph.plan.sort(LIMITS.share);
+  expect(graph.plan.releaseConsumers()).toEqual([]);
+  graph.plan.end(sample, SIZE);
+  expect(graph.plan.releaseConsumers()).toEqual([mean]);
 });
 
 test("an endless chain overtakes an independent step only for a while", () => {

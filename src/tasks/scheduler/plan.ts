@@ -1,51 +1,7 @@
-/**
- * Orders a graph of tasks so that few of its results exist at once, and admits its tasks in that order. Like Dask's, the
- * order is depth-first, and tasks that only produce are postponed while earlier results await their consumers.
- */
+/** Admits the tasks of a graph in the order of `orderOf`, and postpones the others while earlier results await their consumers. */
 
-/** An input with more consumers than this is shared data, which none of them is likely to free. */
-const MAX_SHARERS = 8;
-
-/** A call in a task graph. A finished step is retained for as long as other steps need its results. */
-export class Step {
-  readonly inputs: Step[] = [];
-  /** The unfinished steps that read its results. */
-  readonly consumers = new Set<Step>();
-  /** The inputs whose refs are inside an argument. The task may want to run before those have ended. */
-  nested: Set<Step> | undefined;
-  state: "postponed" | "released" | "started" | "ended" = "postponed";
-  /** Whether running the step frees more space than its results take, as of the last `sort`. */
-  isReducing = false;
-  /** One of its inputs has failed. It will probably fail too, and its caller should learn that soon. */
-  isDoomed = false;
-  /** Whether its own arguments are large, so that running it frees space as a consumer does. */
-  hasLargeArguments = false;
-  /** The size of its results, once it has ended. */
-  bytes = 0;
-  /** Its position among the calls of its plan. */
-  sequence = 0;
-  /** The bytes charged to the share for this step, or undefined if it has not been admitted. */
-  charge: number | undefined;
-
-  constructor(
-    readonly task: string,
-    readonly priority: number,
-  ) {}
-
-  get isLinked(): boolean {
-    return this.inputs.length + this.consumers.size > 0;
-  }
-
-  /** Adds an input, which must be older than this step. */
-  read(input: Step, isNested: boolean): void {
-    if (input.consumers.has(this)) return;
-    this.inputs.push(input);
-    input.consumers.add(this);
-    if (!isNested) return;
-    this.nested ??= new Set();
-    this.nested.add(input);
-  }
-}
+import { orderOf } from "./order.ts";
+import type { SizeOf, Step } from "./step.ts";
 
 export interface Limits {
   /** The bytes that the results of admitted steps may take until they are consumed. */
@@ -61,26 +17,30 @@ export class Plan {
   /** Whether `sort` is needed, because the graph has grown or sizes were misjudged. */
   isStale = true;
   chargedBytes = 0;
-  readonly #sizeOf: (task: string) => number;
+  /** The part of `chargedBytes` that is in the store already. */
+  storedBytes = 0;
+  /** The number of steps that are released or started. */
+  activeCount = 0;
+  readonly #sizeOf: SizeOf;
   /** The steps that have inputs or consumers. Others are independent, and are never postponed. */
   #order: Step[] = [];
-  /** Indexes into `#order`: the next step to admit, and the first unfinished consumer. */
+  /** Indexes into `#order`: the next step to admit, the first unfinished consumer, and the next to try for an idle worker. */
   #cursor = 0;
   #head = 0;
+  #scout = 0;
   /** The steps that may have become ready for release. */
   readonly #due = new Set<Step>();
-  #lastSequence = 0;
+  /** The steps before `#scout` that are not admitted, and may have become runnable since it has passed them. */
+  readonly #passed = new Set<Step>();
   /** The peak number of unfinished steps. Bounds how far a step may jump ahead of older ones, in sequence numbers. */
   #peak = 0;
 
-  /** `sizeOf` estimates the size in bytes of a task's results. */
-  constructor(sizeOf: (task: string) => number) {
+  constructor(sizeOf: SizeOf) {
     this.#sizeOf = sizeOf;
   }
 
   /** Adds a step. All of its inputs must already have been recorded with `Step.read`. */
   add(step: Step): void {
-    step.sequence = ++this.#lastSequence;
     this.#peak = Math.max(this.#peak, this.steps.add(step).size);
     if (step.inputs.length > 0) this.isStale = true;
     else this.#due.add(step);
@@ -88,12 +48,14 @@ export class Plan {
 
   end(step: Step, bytes: number, hasFailed = false): void {
     this.steps.delete(step);
+    if (step.state !== "postponed") this.activeCount--;
+    this.#charge(step, undefined);
     step.state = "ended";
     step.bytes = bytes;
     this.#charge(step, step.consumers.size > 0 ? bytes : 0);
     for (const consumer of step.consumers) {
       consumer.isDoomed ||= hasFailed;
-      if (consumer.charge !== undefined || isFree(consumer)) this.#due.add(consumer);
+      this.#recheck(consumer);
     }
     for (const input of step.inputs.splice(0)) {
       input.consumers.delete(step);
@@ -110,122 +72,109 @@ export class Plan {
   }
 
   /** Computes the order, and postpones all steps that have not started. */
-  sort(): void {
+  sort(share: number): void {
     this.isStale = false;
-    for (const step of this.steps) step.isReducing = this.#frees(step, 3 / 2);
-    this.#order = this.#depthFirst([...this.steps].filter(step => step.isLinked));
-    this.#cursor = 0;
-    this.#head = 0;
+    for (const step of this.steps) step.isReducing = step.frees(3 / 2, this.#sizeOf);
+    const linked = [...this.steps].filter(step => step.isLinked);
+    this.#order = orderOf(linked, this.#sizeOf, share);
+    for (const [index, step] of this.#order.entries()) step.index = index;
+    this.#cursor = this.#head = this.#scout = this.activeCount = 0;
     this.#due.clear();
+    this.#passed.clear();
     for (const step of this.steps) {
-      if (step.state === "released") step.state = "postponed";
+      if (step.state === "started") this.activeCount++;
+      else step.state = "postponed";
       this.#charge(step, step.state === "started" && step.isLinked ? this.#sizeOf(step.task) : undefined);
       for (const input of step.inputs) if (input.state === "ended") this.#charge(input, input.bytes);
       if (isFree(step)) this.#due.add(step);
     }
   }
 
-  /** Returns the steps that may run now, in order. */
+  /** Returns the steps that may run now. */
   release({ share, window }: Limits): Step[] {
     const order = this.#order;
     // All steps before the first consumer must run before any result is freed, so postponing them would gain nothing.
     while (order[this.#head]?.inputs.length === 0) this.#head++;
     for (; this.#cursor < order.length; this.#cursor++) {
       const step = order[this.#cursor]!;
-      if (step.charge !== undefined) continue;
-      const bytes = this.#sizeOf(step.task);
-      if (this.#cursor > this.#head + window && this.chargedBytes + bytes > share) break;
-      this.#charge(step, bytes);
-      this.#due.add(step);
+      if (step.charge === undefined && !this.#admit(step, this.#cursor > this.#head + window ? share : Infinity)) break;
     }
+    return this.#releaseDue([]);
+  }
+
+  /** Returns further steps for `idle` workers. `room` measures the bytes that may be charged for those, beyond the share. */
+  releaseMore(idle: number, room: () => number): Step[] {
     const released: Step[] = [];
-    for (const step of this.#due) {
-      this.#due.delete(step);
-      if (step.state !== "postponed" || !isRunnable(step)) continue;
-      step.state = "released";
-      released.push(step);
-      for (const consumer of step.consumers)
-        if (consumer.nested?.has(step) && (consumer.charge !== undefined || isFree(consumer))) this.#due.add(consumer);
+    for (let limit: number | undefined; released.length < idle; this.#releaseDue(released)) {
+      const step = this.#firstRunnable();
+      if (step === undefined) break;
+      limit ??= room();
+      if (!this.#admit(step, limit)) break;
     }
     return released;
   }
 
-  /** Whether a step is queued ahead of independent steps. Limited by age, so an endless chain cannot starve them. */
+  /** Returns the steps that may run while the producers are paused: those that free as much as they take. */
+  releaseConsumers(): Step[] {
+    const order = this.#order;
+    for (; this.#scout < order.length; this.#scout++) this.#passed.add(order[this.#scout]!);
+    const isConsumer = (step: Step) => isCandidate(step) && step.frees(1, this.#sizeOf);
+    // The others are found again by the `sort` that ends the pause.
+    const steps = [...new Set([...this.#due, ...this.#passed])].filter(isConsumer);
+    this.#due.clear();
+    this.#passed.clear();
+    for (const step of steps) this.#admit(step, Infinity);
+    return this.#releaseDue([]);
+  }
+
+  /** Whether a step may be queued ahead of older ones in a full store. Limited by age, so that those cannot starve. */
   isPreferred(step: Step): boolean {
-    const frees = step.isLinked || step.hasLargeArguments;
+    const frees = step.hasLargeArguments || step.frees(1, this.#sizeOf);
     return frees && step.sequence - this.steps.values().next().value!.sequence <= 2 * this.#peak;
   }
 
+  #admit(step: Step, limit: number): boolean {
+    const bytes = this.#sizeOf(step.task);
+    if (this.chargedBytes + bytes > limit) return false;
+    this.#charge(step, bytes);
+    this.#due.add(step);
+    return true;
+  }
+
+  #releaseDue(released: Step[]): Step[] {
+    for (const step of this.#due) {
+      this.#due.delete(step);
+      if (!isCandidate(step)) continue;
+      step.state = "released";
+      this.activeCount++;
+      released.push(step);
+      for (const consumer of step.consumers) if (consumer.nested?.has(step)) this.#recheck(consumer);
+    }
+    return released;
+  }
+
+  #recheck(step: Step): void {
+    if (step.charge !== undefined || isFree(step)) this.#due.add(step);
+    else if (step.index < this.#scout) this.#passed.add(step);
+  }
+
+  // The first postponed step in the order that could start now.
+  #firstRunnable(): Step | undefined {
+    let first: Step | undefined;
+    for (const step of this.#passed)
+      if (!isCandidate(step)) this.#passed.delete(step);
+      else if (step.index < (first?.index ?? Infinity)) first = step;
+    const order = this.#order;
+    while (first === undefined && this.#scout < order.length && !isCandidate(order[this.#scout]!)) this.#scout++;
+    return first ?? order[this.#scout];
+  }
+
   #charge(step: Step, bytes: number | undefined): void {
-    this.chargedBytes += (bytes ?? 0) - (step.charge ?? 0);
+    const change = (bytes ?? 0) - (step.charge ?? 0);
+    this.chargedBytes += change;
+    if (step.state === "ended") this.storedBytes += change;
     step.charge = bytes;
   }
-
-  // Whether the inputs that a step helps to free are at least `ratio` times as large as its results.
-  #frees({ task, inputs }: Step, ratio: number): boolean {
-    let bytes = 0;
-    for (const input of inputs)
-      if (input.consumers.size <= MAX_SHARERS)
-        bytes += input.state === "ended" ? input.bytes : this.#sizeOf(input.task);
-    return bytes > 0 && bytes >= ratio * this.#sizeOf(task);
-  }
-
-  // Inputs precede their consumers in `steps`.
-  #depthFirst(steps: readonly Step[]): Step[] {
-    const marks = new Map<Step, Mark>();
-    for (const step of steps) marks.set(step, this.#markOf(step, marks));
-    const markOf = (step: Step) => marks.get(step)!;
-    const order = new Set<Step>();
-    // Schedule a consumer that frees enough space right after its last input, even if it leads to a different sink.
-    const append = (first: Step) => {
-      for (const stack = [first]; stack.length > 0;) {
-        const step = stack.pop()!;
-        order.add(step);
-        for (const consumer of step.consumers)
-          if (--markOf(consumer).missing === 0 && this.#frees(consumer, 1 / 2)) stack.push(consumer);
-      }
-    };
-    const sinks = steps.filter(({ consumers }) => consumers.size === 0);
-    sinks.sort((a, b) => b.priority - a.priority || markOf(a).age - markOf(b).age);
-    const isUrgent = (step: Step) => step.priority === sinks[0]!.priority && markOf(step).missing === 0;
-    for (const step of steps) if (isUrgent(step) && !order.has(step) && step.isReducing) append(step);
-    for (const stack = sinks.reverse(); stack.length > 0;) {
-      const step = stack.at(-1)!;
-      if (order.has(step)) stack.pop();
-      else if (markOf(step).missing === 0) append(step);
-      else {
-        // Compute the heaviest input first, because earlier results occupy the store while later ones are computed.
-        const inputs = step.inputs.filter(input => input.state !== "ended" && !order.has(input));
-        for (const input of inputs.reverse().sort((a, b) => markOf(a).weight - markOf(b).weight)) stack.push(input);
-      }
-    }
-    return [...order];
-  }
-
-  #markOf(step: Step, marks: ReadonlyMap<Step, Mark>): Mark {
-    const mark = { weight: step.state === "started" ? 1 + this.#sizeOf(step.task) : 1, age: step.sequence, missing: 0 };
-    let storedBytes = 0;
-    for (const input of step.inputs) {
-      const { weight = input.bytes, age = mark.age } = marks.get(input) ?? {};
-      mark.weight += weight / input.consumers.size;
-      mark.age = Math.min(mark.age, age);
-      if (input.state === "ended") storedBytes += input.bytes / input.consumers.size;
-      else mark.missing++;
-    }
-    // Treat a step with sizable stored inputs as older, so that work in progress finishes before new work starts.
-    if (storedBytes > this.#sizeOf(step.task) / 2) mark.age = Math.min(mark.age, step.sequence - this.#peak);
-    return mark;
-  }
-}
-
-/** The sort keys of a step. `weight` and `age` also cover its transitive inputs. */
-interface Mark {
-  /** The bytes of the results that exist or are being computed, plus the number of steps. */
-  weight: number;
-  /** The lowest sequence number. */
-  age: number;
-  /** The number of its inputs that are not in the order yet. */
-  missing: number;
 }
 
 // Whether a step bypasses the share: it needs no extra bytes, or has a higher priority than one of its consumers.
@@ -234,8 +183,9 @@ function isFree(step: Step): boolean {
   return step.consumers.values().some(({ priority }) => priority < step.priority);
 }
 
-function isRunnable({ inputs, nested, isDoomed }: Step): boolean {
-  if (isDoomed) return true;
+// Whether a step is postponed, but could start.
+function isCandidate({ state, inputs, nested, isDoomed }: Step): boolean {
+  if (state !== "postponed" || isDoomed) return state === "postponed";
   // Search from the end: inputs tend to finish in order, so an unfinished one is found sooner.
   return !inputs.findLast(input => input.state === "postponed" || (input.state !== "ended" && !nested?.has(input)));
 }

@@ -5,13 +5,14 @@ import type { ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import type { GatedStore } from "../../store/access.ts";
-import { bytesHere } from "../protocol/arguments.ts";
+import { bytesHere, isStored } from "../protocol/arguments.ts";
 import { MIN_REPORTED_BYTES } from "../protocol/messages.ts";
 import { STORE_SHARE } from "../protocol/store-share.ts";
 import { isFinal, Job } from "../state-machine/job.ts";
 import { BUSY_PLAN_STALL_MS, MAX_PAUSE_MS, PLAN_POLL_MS, PLAN_STALL_MS, REMOTE_SIZE_INTERVAL_MS } from "../timeouts.ts";
 import type { ActorConsumer, SchedulerView } from "./executor.ts";
-import { Plan, Step } from "./plan.ts";
+import { Plan } from "./plan.ts";
+import { Step } from "./step.ts";
 import { StoredResults } from "./stored-results.ts";
 
 /** The task of the steps that stand for actor calls. Their results are not planned. */
@@ -50,6 +51,8 @@ class Group {
   isPaused = false;
   /** When the pause began. It remains if that did not bring the consumers, so that a caller loses the time only once. */
   pausedAt: number | undefined;
+  /** Whether the results that no known call consumes will not fit. Undefined if that must be checked again. */
+  isShort: boolean | undefined;
   smallResults = 0;
   /** The polls since a job succeeded. */
   stalledPolls = 0;
@@ -127,20 +130,16 @@ export class Planner {
   }
 
   onEnd(job: Job, wasAway: boolean): void {
-    const { task, results, onEnd, each, stream } = job.call;
+    const { task, onEnd, each, stream } = job.call;
     const planned = this.#steps.get(job);
     const isDone = job.state === "done" && !stream;
     const isRemote = wasAway && this.#isLarge(task);
     const bytes = isDone ? (this.#sizes.get(job) ?? (isRemote ? this.#sizeOf(task) : 0)) : 0;
     if (isDone && !wasAway && (bytes > 0 || planned !== undefined || this.#isLarge(task))) this.#learn(task, bytes);
     // Don't track the results of `run` and `map`, because they are about to be freed.
-    if (bytes > 0 && !planned?.consumers.size && onEnd === undefined && !each) this.#stored.add(results, task, bytes);
+    if (bytes > 0 && !planned?.consumers.size && onEnd === undefined && !each) this.#stored.add(job, bytes);
     const group = this.#groups.get(keyOf(job));
-    if (planned !== undefined) {
-      group!.plan.end(planned, bytes, job.state !== "done");
-      group!.jobs.delete(planned);
-      this.#steps.delete(job);
-    }
+    if (planned !== undefined) this.#end(job, planned, bytes, job.state !== "done");
     if (bytes > 0) this.#consider(job, task);
     if (group === undefined) return;
     group.smallResults = bytes > 0 ? 0 : group.smallResults + 1;
@@ -204,7 +203,7 @@ export class Planner {
     const { task, args, needs, stream, each, onEnd } = job.call;
     // A generator runs along with its reader.
     if (isFinal(job.state) || stream) return undefined;
-    const step = new Step(task, job.priority);
+    const step = new Step(task, job.priority, job.number);
     step.hasLargeArguments = bytesHere(this.#store, args) >= Math.max(MIN_REPORTED_BYTES, this.#latestBytes / 2);
     // Resuming it puts it ahead of the jobs that only produce.
     if (step.hasLargeArguments && !group.isPaused) this.#postpone(job);
@@ -221,7 +220,7 @@ export class Planner {
 
   #addActorCall(group: Group, call: ActorConsumer): undefined {
     const { queue, needs } = call;
-    const step = new Step(ACTOR_CALL, group.latest.priority);
+    const step = new Step(ACTOR_CALL, group.latest.priority, call.number);
     const previous = group.lastCalls.get(queue);
     if (previous !== undefined) step.read(previous, false);
     for (const ref of needs) this.#link(group, step, ref, false);
@@ -256,28 +255,53 @@ export class Planner {
     const isDue = start >= group.nextPassAt;
     if (isDue) this.#checkPause(group);
     const sorts = isDue && plan.isStale;
-    if (sorts) this.#sort(group);
-    const workers = this.#host.state.config.slots + (this.#host.queue?.otherWorkers ?? 0);
     const share = (STORE_SHARE * this.#stored.room) / this.#groups.size;
-    const released = group.isPaused ? [] : plan.release({ share, window: workers * 2 ** (1 + group.widenings) });
+    if (sorts) this.#sort(group, share);
+    const workers = this.#host.state.config.slots + (this.#host.queue?.otherWorkers ?? 0);
+    const window = workers * 2 ** (1 + group.widenings);
+    const released = group.isPaused ? plan.releaseConsumers() : plan.release({ share, window });
     for (const step of sorts ? plan.steps : fresh) {
       const isExempt = !step.isLinked && (step.priority > group.latest.priority || !this.#isLarge(step.task));
       if (step.state === "postponed" && !isExempt && jobs.has(step)) this.#postpone(jobs.get(step)!);
     }
-    for (const step of released)
-      if (jobs.has(step)) this.#resume(jobs.get(step)!, plan.isPreferred(step));
-      else if (group.actorCalls.has(step)) void this.#awaitActorCall(group, step);
+    this.#apply(group, released);
+    if (!group.isPaused) this.#occupy(group, workers);
     const ms = now() - start;
     if (isDue && ms > FREE_PASS_MS) group.nextPassAt = now() + Math.min(MAX_PAUSE_MS, PASS_PAUSE * ms);
   }
 
-  #sort({ plan, jobs }: Group): void {
+  #apply(group: Group, released: readonly Step[]): void {
+    const { plan, jobs } = group;
+    for (const step of released) {
+      group.isShort ??= this.#stored.wouldExceed(plan.finalBytes, 1 - STORE_SHARE);
+      const job = jobs.get(step);
+      // Its consumers are postponed until its report, which must not wait for the next task of its worker.
+      if (job !== undefined && isQueued(job)) job.isAwaited ||= step.consumers.size > 0;
+      if (job !== undefined) this.#resume(job, group.isShort && plan.isPreferred(step));
+      else if (group.actorCalls.has(step)) void this.#awaitActorCall(group, step);
+    }
+  }
+
+  // Admits more than the share while workers are idle. A step that waits for something outside the plan occupies none.
+  #occupy(group: Group, workers: number): void {
+    const { plan } = group;
+    const room = () => this.#stored.roomFor(plan.storedBytes) / this.#groups.size;
+    for (;;) {
+      // Only other nodes know whether the jobs that they have taken are computing.
+      const idle = this.#host.queue === undefined ? this.#host.state.idleSlots : workers - plan.activeCount;
+      const released = plan.releaseMore(idle, room);
+      if (released.length === 0) return;
+      this.#apply(group, released);
+    }
+  }
+
+  #sort({ plan, jobs }: Group, share: number): void {
     const { state, emit } = this.#host;
     for (const worker of state.workers.values())
       if (worker.hasQueue && worker.jobs.values().some(job => jobs.has(this.#steps.get(job)!)))
         emit({ type: "unqueue", worker });
     for (const [step, job] of jobs) step.state = isQueued(job) ? "postponed" : "started";
-    plan.sort();
+    plan.sort(share);
   }
 
   #postpone(job: Job): void {
@@ -320,9 +344,28 @@ export class Planner {
     if (group.latest.parent === undefined) this.#allow(group.latest.owner, count);
   }
 
+  // Jobs that were sent before they had consumers are reported in batches, and a slow task holds up the batch.
+  #endUnreported(): void {
+    for (const worker of this.#host.state.workers.values())
+      for (const job of worker.jobs.values()) {
+        const step = this.#steps.get(job);
+        if (!step?.consumers.size || job.isAwaited || !isStored(this.#store, job.call.results[0]!)) continue;
+        this.#end(job, step, this.#sizeOf(step.task), false);
+      }
+  }
+
+  #end(job: Job, step: Step, bytes: number, hasFailed: boolean): void {
+    const { plan, jobs } = this.#groups.get(keyOf(job))!;
+    plan.end(step, bytes, hasFailed);
+    jobs.delete(step);
+    this.#steps.delete(job);
+  }
+
   #poll(): void {
+    this.#endUnreported();
     for (const group of this.#groups.values()) {
       group.quietPolls++;
+      group.isShort = undefined;
       if (!group.isPaused && (++group.stalledPolls * PLAN_POLL_MS) % PLAN_STALL_MS === 0) this.#widen(group);
     }
     this.#host.dispatch();

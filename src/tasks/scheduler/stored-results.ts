@@ -7,8 +7,9 @@ import type { Store } from "../../store/store.ts";
 import type { Synchronous } from "../../store/wait/lock-gate.ts";
 import { bytesHere, isPending, isStored } from "../protocol/arguments.ts";
 import { ENTRIES_PER_CALL, STORE_SHARE } from "../protocol/store-share.ts";
+import type { Job } from "../state-machine/job.ts";
 import { PLAN_POLL_MS } from "../timeouts.ts";
-import { Step } from "./plan.ts";
+import { Step } from "./step.ts";
 
 const MAX_RESULTS = 65_536;
 
@@ -22,6 +23,8 @@ interface Result {
   /** Does not retain the object. */
   readonly ref: ObjectRef;
   readonly task: string;
+  /** The number of its job. */
+  readonly sequence: number;
   readonly bytes: number;
 }
 
@@ -54,12 +57,19 @@ export class StoredResults {
     return this.#room;
   }
 
-  add(results: readonly ObjectRef[], task: string, bytes: number): void {
+  /** The bytes that a plan may charge to keep workers busy, if `storedBytes` of them are in the store. Leaves a share free. */
+  roomFor(storedBytes: number): number {
+    const { capacity = 0, used = 0 } = this.#tryTo(store => store.stats()) ?? {};
+    // In a cluster, they may be on other nodes.
+    return (1 - STORE_SHARE) * capacity - Math.max(0, used - storedBytes);
+  }
+
+  add({ number: sequence, call: { results, task } }: Job, bytes: number): void {
     for (const result of results) {
       this.#delete(result.slot);
       if (this.#results.size === MAX_RESULTS) this.#delete(this.#results.keys().next().value!);
       const ref = refsOf(this.#store).borrow(result);
-      this.#results.set(ref.slot, { ref, task, bytes: Math.ceil(bytes / results.length) });
+      this.#results.set(ref.slot, { ref, task, sequence, bytes: Math.ceil(bytes / results.length) });
       this.#bytes += Math.ceil(bytes / results.length);
     }
   }
@@ -69,7 +79,7 @@ export class StoredResults {
     const result = this.#results.get(ref.slot);
     if (!result?.ref.equals(ref)) return undefined;
     this.#delete(ref.slot);
-    return Object.assign(new Step(result.task, 0), { state: "ended", bytes: result.bytes });
+    return Object.assign(new Step(result.task, 0, result.sequence), { state: "ended", bytes: result.bytes });
   }
 
   /** Whether these results and `moreBytes` take more than a share of the room. */

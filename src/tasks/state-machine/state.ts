@@ -102,6 +102,12 @@ export class State {
     return slots;
   }
 
+  /** The free slots that no queued job is about to take. None while a worker waits for store space. */
+  get idleSlots(): number {
+    const idle = this.config.slots - this.usedSlots - this.ready.size - this.throttled.size;
+    return idle > 0 && !this.workers.values().some(({ isFull }) => isFull) ? idle : 0;
+  }
+
   /** The next job to admit. Skips jobs that wait for an actor to stop, which could block the queue indefinitely. */
   get firstThrottled(): Job | undefined {
     if (this.throttled.size === 0) return undefined;
