@@ -99,7 +99,5 @@ export interface ValueDecoder extends DecodeContext {
   readonly shapes: { readonly slots: readonly unknown[] } | null;
   read(depth: number): unknown;
   readList(depth: number): unknown[];
-  readRest(object: Record<string, unknown>, keys: string[], count: number, depth: number): object;
-  endMap(keys: readonly string[]): void;
   failDepth(): never;
 }

@@ -11,22 +11,19 @@ import { OpaqueName } from "./classes/opaque.ts";
 import { checkResolveOptions, type ReaderOptions, type ResolveOptions, resolveName } from "./classes/resolver.ts";
 import { CompositeReader, Restart } from "./graph/composite-reader.ts";
 import { openFrame, readIteratively } from "./graph/iterative-reader.ts";
-import { type ObjectReader, objectReaders } from "./jit/object-reader.ts";
-import { signatureOf } from "./jit/shape-profile.ts";
 import { packedReaders } from "./packed/containers.ts";
 import { readList } from "./packed/list.ts";
 import { compositeByCode, compositeOf, readerByCode } from "./registry/by-code.ts";
 import { namedConstant } from "./registry/own-constants.ts";
 import { type ReadShape, ReadShapes } from "./shapes/read-shapes.ts";
 import { BufferSlice } from "./tables/back-reference-reader.ts";
-import { allowSlots, detectFrozenPrototype, isSpecialKey, maybeSpecialKeyAt, setProperty } from "./types/property.ts";
+import { allowSlots, detectFrozenPrototype } from "./types/property.ts";
 import { readWideText } from "./types/scalars.ts";
 import { failSlice, readBin } from "./types/views.ts";
 import * as c from "./wire/constants.ts";
 import { envelopeOf } from "./wire/envelope.ts";
 import { withCallerStack } from "./wire/errors.ts";
 import type { PathContext } from "./wire/locate.ts";
-import { findKey, isAsciiAt, type Key, keyHeads, recentKeys } from "./wire/text.ts";
 
 /**
  * Options for a `Decoder`. The limits guard against untrusted messages. Even without them, memory use is proportional
@@ -173,6 +170,7 @@ export class Decoder extends CompositeReader {
       this.shapes = null;
       this.exported = null;
       this.releaseStrings();
+      this.releaseCopy();
       this.buffers = null;
       this.references = null;
     }
@@ -232,59 +230,60 @@ export class Decoder extends CompositeReader {
       const shape = this.shapeInSlot(lead);
       return shape === null ? lead - 0x100 : this.readShaped(shape, depth);
     }
+    // Engines build a jump table only from literals.
     switch (lead) {
-      case c.NIL:
+      case 0xc0 satisfies typeof c.NIL:
         return null;
-      case c.FALSE:
+      case 0xc2 satisfies typeof c.FALSE:
         return false;
-      case c.TRUE:
+      case 0xc3 satisfies typeof c.TRUE:
         return true;
-      case c.BIN8:
+      case 0xc4 satisfies typeof c.BIN8:
         return readBin(this, this.readByte());
-      case c.BIN16:
+      case 0xc5 satisfies typeof c.BIN16:
         return readBin(this, this.readU16());
-      case c.BIN32:
+      case 0xc6 satisfies typeof c.BIN32:
         return readBin(this, this.readU32());
-      case c.FLOAT32:
+      case 0xca satisfies typeof c.FLOAT32:
         return this.readF32();
-      case c.FLOAT64:
+      case 0xcb satisfies typeof c.FLOAT64:
         return this.readF64();
-      case c.UINT8:
+      case 0xcc satisfies typeof c.UINT8:
         return this.readByte();
-      case c.UINT16:
+      case 0xcd satisfies typeof c.UINT16:
         return this.readU16();
-      case c.UINT32:
+      case 0xce satisfies typeof c.UINT32:
         return this.readU32();
-      case c.UINT64:
+      case 0xcf satisfies typeof c.UINT64:
         return this.readU64();
-      case c.INT8:
+      case 0xd0 satisfies typeof c.INT8:
         return (this.readByte() << 24) >> 24;
-      case c.INT16:
+      case 0xd1 satisfies typeof c.INT16:
         return (this.readU16() << 16) >> 16;
-      case c.INT32:
+      case 0xd2 satisfies typeof c.INT32:
         return this.readU32() | 0;
-      case c.INT64:
+      case 0xd3 satisfies typeof c.INT64:
         return this.readI64();
-      case c.STR8:
+      case 0xd9 satisfies typeof c.STR8:
         return this.trackString(this.readString(this.readByte()));
-      case c.STR16:
+      case 0xda satisfies typeof c.STR16:
         return this.trackString(this.readString(this.readU16()));
-      case c.STR32:
+      case 0xdb satisfies typeof c.STR32:
         return this.trackString(this.readString(this.readU32()));
-      case c.ARRAY16:
+      case 0xdc satisfies typeof c.ARRAY16:
         return this.readArray(this.readU16(), depth);
-      case c.ARRAY32:
+      case 0xdd satisfies typeof c.ARRAY32:
         return this.readArray(this.readU32(), depth);
-      case c.MAP16:
+      case 0xde satisfies typeof c.MAP16:
         return this.readObject(this.readU16(), depth);
-      case c.MAP32:
+      case 0xdf satisfies typeof c.MAP32:
         return this.readObject(this.readU32(), depth);
-      case c.SHAPE:
+      case 0xc1 satisfies typeof c.SHAPE:
         return this.readShaped(this.readShape(), depth);
-      case c.FIXEXT1:
+      case 0xd4 satisfies typeof c.FIXEXT1:
         if (this.bytes[this.p] !== c.EXT_REPEATED_STRING) break;
         return this.repeatedString(this.readU16() & 0xff, this.p - 3);
-      case c.FIXEXT2:
+      case 0xd5 satisfies typeof c.FIXEXT2:
         if (this.bytes[this.p] !== c.EXT_REPEATED_STRING) break;
         this.p++;
         return this.repeatedString(this.readU16(), this.p - 4);
@@ -308,19 +307,7 @@ export class Decoder extends CompositeReader {
     if (depth >= this.recursion) return readIteratively(this, openFrame.shaped(this, shape), depth);
     const { keys, type } = shape;
     this.chargeElements(keys.length);
-    if (type !== null) return this.readShapedComposite(shape, type, depth + 1);
-    const code = shape.code!;
-    const reader = this.objects === null ? code.reader : code.graphReader;
-    if (reader !== null) return reader(this, depth + 1);
-    code.countRead();
-    const object = this.track<Record<string, unknown>>({});
-    for (let i = 0; i < keys.length; i++) {
-      const key = keys[i]!;
-      const value = this.read(depth + 1);
-      if (isSpecialKey(key)) setProperty(object, key, value);
-      else object[key] = value;
-    }
-    return object;
+    return type === null ? this.readValues(shape, depth + 1) : this.readShapedComposite(shape, type, depth + 1);
   }
 
   private readArray(count: number, depth: number): unknown[] {
@@ -348,78 +335,7 @@ export class Decoder extends CompositeReader {
   private readObject(count: number, depth: number): unknown {
     if (depth >= this.recursion) return readIteratively(this, openFrame.object(this, count), depth);
     this.chargeElements(count * 2);
-    const object: Record<string, unknown> = {};
-    if (this.objects !== null) {
-      // Number the object before reading properties that may refer back to it. Generated readers can't do that.
-      this.objects.push(object);
-    } else if (objectReaders.shouldLookUp(count)) {
-      const code = this.readerOf(count);
-      if (code !== null) return code(this, depth + 1);
-    }
-    const keys: string[] | null = this.shapes === null ? null : new Array(count);
-    let previous = keyHeads[count & 15]!;
-    for (let i = 0; i < count; i++) {
-      const p = this.p;
-      const size = this.bytes[p]! - c.FIXSTR;
-      const guess = recentKeys[previous.next]!;
-      let key: string | null;
-      if (size === guess.text.length && p + size < this.end && isAsciiAt(guess.text, this.bytes, p + 1)) {
-        this.p = p + 1 + size;
-        previous = guess;
-        key = guess.text;
-      } else {
-        const found = count > MAX_CACHED_KEYS ? null : this.findKey(size);
-        key = found === null ? this.readKey() : found.text;
-        if (found !== null) {
-          previous.next = found.slot;
-          previous = found;
-        }
-      }
-      if (key === null) return this.readMixedKeyMap(object, count - i, depth + 1);
-      if (keys !== null) keys[i] = key;
-      const value = this.read(depth + 1);
-      if (maybeSpecialKeyAt(this.bytes, p)) setProperty(object, key, value);
-      else object[key] = value;
-    }
-    if (keys !== null) this.endMap(keys);
-    return object;
-  }
-
-  private readerOf(count: number): ObjectReader | null {
-    const { bytes, p } = this;
-    return objectReaders.codeFor(signatureOf(count, bytes[p]!, bytes[p + 1]!));
-  }
-
-  /**
-   * Reads an object's properties after `keys`; the fallback when a generated reader finds an unexpected key.
-   *
-   * @returns the object, or a Map if a key is not a string.
-   * @internal
-   */
-  readRest(object: Record<string, unknown>, keys: string[], count: number, depth: number): object {
-    while (keys.length < count) {
-      const key = this.readKey();
-      if (key === null) return this.readMixedKeyMap(object, count - keys.length, depth);
-      keys.push(key);
-      setProperty(object, key, this.read(depth));
-    }
-    this.endMap(keys);
-    return object;
-  }
-
-  /** @internal Records the shape of a plain object that was read with its keys, so later objects can refer to it. */
-  endMap(keys: readonly string[]): void {
-    this.shapes?.define(keys);
-  }
-
-  /** Reads a key of `size` bytes via the key cache. Returns null and consumes nothing for an uncacheable key. */
-  private findKey(size: number): Key | null {
-    const start = this.p + 1;
-    // `size` is NaN if the message is truncated before the key; the negated comparison catches that.
-    if (!(size >= 0) || start + size > this.end) return null;
-    const key = findKey(this.bytes, start, start + size);
-    if (key !== null) this.p = start + size;
-    return key;
+    return this.readProperties(count, depth + 1);
   }
 
   /** @internal Reads a property key. Returns null and consumes nothing if the next item is not a string. */
@@ -440,13 +356,6 @@ export class Decoder extends CompositeReader {
     if (this.objects !== null) this.fail("object keys must be strings in a message with back references");
     if (this.format === 2) this.fail("object keys must be strings in a message of format 2");
     return null;
-  }
-
-  /** Reads the rest of a map that has a non-string key, as other MessagePack libraries may write, into a Map. */
-  private readMixedKeyMap(partial: Record<string, unknown>, count: number, depth: number): Map<unknown, unknown> {
-    const map = new Map<unknown, unknown>(Object.entries(partial));
-    for (let i = 0; i < count; i++) map.set(this.read(depth), this.read(depth));
-    return map;
   }
 
   /** @internal Reads an extension's payload size, given its first byte. The type code follows. */
@@ -560,9 +469,6 @@ export class Decoder extends CompositeReader {
     return search().isBuilder(value, this.exported.get(value));
   }
 }
-
-/** Objects with more keys bypass the key cache: their keys would evict each other, and misses are costly. */
-const MAX_CACHED_KEYS = 256;
 
 const REMEDY = 'register() it before decoding, or decode with { resolve }, or with { unknown: "keep" }';
 

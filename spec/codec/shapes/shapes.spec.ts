@@ -3,12 +3,12 @@ import * as msgpack from "@msgpack/msgpack";
 import { Decoder } from "../../../src/codec/decoder.ts";
 import { DecodeError, decode, encode } from "../../../src/codec/index.ts";
 import { MAX_KEYS } from "../../../src/codec/jit/code.ts";
-import { objectReaders } from "../../../src/codec/jit/object-reader.ts";
-import { ShapeProfiles, signatureOf } from "../../../src/codec/jit/shape-profile.ts";
+import { MAX_READER_KEYS, USES_BEFORE_KEY_READER } from "../../../src/codec/jit/shape-code.ts";
 import { COMPILED_USES } from "../../../src/codec/shapes/shape-cache.ts";
 import fc from "../../support/fast-check.ts";
 import { scaled } from "../../support/long.ts";
 import { expectSame } from "../same.ts";
+import { findShape } from "./find-shape.ts";
 
 /** Compares the bytes with those of another library, because compiled code must write plain MessagePack, too. */
 function bothWays(value: unknown): void {
@@ -19,11 +19,14 @@ function bothWays(value: unknown): void {
 
 /** Encodes and decodes a value until code is compiled for its shape. */
 function train(value: Record<string, unknown>): void {
+  for (let i = 0; i <= COMPILED_USES * 2; i++) encode(value);
+  const bytes = encode(value);
   const keys = Object.keys(value);
-  const byteSign = signatureOf(keys.length, 0xa0 + keys[0]!.length, keys[0]!.charCodeAt(0));
-  for (let i = 0; i < 200_000; i++) {
-    decode(encode(value));
-    if (i > COMPILED_USES * 2 && objectReaders.codeFor(byteSign) !== null) return;
+  // A tree that is full of the shapes of other tests takes a while to make room.
+  for (let round = 0; round < 50; round++) {
+    for (let i = 0; i < USES_BEFORE_KEY_READER; i++) decode(bytes);
+    const shape = findShape(keys);
+    if (shape !== null && (shape.keyReader !== null || keys.length > MAX_READER_KEYS)) return;
   }
   throw new Error("no code was made");
 }
@@ -92,7 +95,7 @@ describe("the compiled code for objects of one shape", () => {
   });
 
   test("handles objects with up to the maximum number of keys, and with one more", () => {
-    for (const count of [15, 16, MAX_KEYS, MAX_KEYS + 1]) {
+    for (const count of [15, 16, MAX_READER_KEYS, MAX_READER_KEYS + 1, MAX_KEYS, MAX_KEYS + 1]) {
       const wide = Object.fromEntries(Array.from({ length: count }, (_, k) => [`wide ${count} ${k}`, k]));
       if (count <= MAX_KEYS) train(wide);
       for (let i = 0; i < 500; i++) bothWays({ ...wide, [`wide ${count} 7`]: i });
@@ -152,112 +155,6 @@ describe("the compiled code for objects of one shape", () => {
         ]),
       );
     }
-  });
-});
-
-describe("shape profiles", () => {
-  const craft = () => {
-    const made: string[][] = [];
-    const profiles = new ShapeProfiles<() => string>({
-      compile(keys) {
-        made.push([...keys]);
-        return () => keys.join();
-      },
-      learner: profile => () => {
-        profile.learn(["a", "b"]);
-        return "learnt";
-      },
-    });
-    /** Runs the code for an object whose first key starts with this character, and returns its result. */
-    const meet = (unit: number) =>
-      profiles.shouldLookUp(2) ? profiles.codeFor(signatureOf(2, 1, unit))?.() : undefined;
-    return { made, profiles, meet };
-  };
-
-  test("compile code once for a frequent shape", () => {
-    const { made, meet } = craft();
-    for (let i = 0; i < 1000; i++) meet(1);
-    expect(made).toEqual([["a", "b"]]);
-    expect(meet(1)).toBe("a,b");
-  });
-
-  test("compile no code for a shape that is one of many", () => {
-    const { made, meet } = craft();
-    for (let i = 0; i < 100_000; i++) meet(i % 20);
-    expect(made).toEqual([]);
-  });
-
-  test("drop code that misses often, and keep code that misses rarely", () => {
-    for (const [misses, kept] of [
-      [20, true],
-      [2, false],
-    ] as const) {
-      const made: number[] = [];
-      const profiles = new ShapeProfiles<() => void>({
-        compile: (_, profile) => {
-          let calls = 0;
-          made.push(0);
-          return () => {
-            if (++calls % misses === 0) profile.miss();
-          };
-        },
-        learner: profile => () => profile.learn(["a"]),
-      });
-      for (let i = 0; i < 5000; i++) if (profiles.shouldLookUp(1)) profiles.codeFor(signatureOf(1, 1, 1))?.();
-      expect(made.length === 1).toBe(kept);
-    }
-  });
-
-  test("back off recompilation while code keeps missing, and reset the backoff once code matches", () => {
-    let right = false;
-    let made = 0;
-    const profiles = new ShapeProfiles<() => void>({
-      compile: (_, profile) => {
-        made++;
-        return () => {
-          if (!right) profile.miss();
-        };
-      },
-      learner: profile => () => profile.learn(["a"]),
-    });
-    /** Returns how often code is compiled while the shape occurs so many times. */
-    const madeIn = (times: number) => {
-      const before = made;
-      for (let i = 0; i < times; i++) if (profiles.shouldLookUp(1)) profiles.codeFor(signatureOf(1, 1, 1))?.();
-      return made - before;
-    };
-    const often = madeIn(1_000_000);
-    expect(often).toBeGreaterThan(5);
-    expect(often).toBeLessThan(20);
-    expect(madeIn(1_000_000)).toBeLessThan(3);
-    right = true;
-    expect(madeIn(10_000_000)).toBe(1);
-    right = false;
-    expect(madeIn(2_000_000)).toBeGreaterThan(5);
-  });
-
-  test("drop code only once, even if nested objects cause many misses", () => {
-    const profiles = new ShapeProfiles<() => void>({
-      compile: (_, profile) => () => {
-        for (let i = 0; i < 1000; i++) profile.miss();
-        // Other signatures take the same slot meanwhile.
-        for (let unit = 2; unit < 256; unit++) profiles.codeFor(signatureOf(1, 1, unit));
-        profile.miss();
-      },
-      learner: profile => () => profile.learn(["a"]),
-    });
-    const meet = (unit: number) => profiles.shouldLookUp(1) && profiles.codeFor(signatureOf(1, 1, unit))?.();
-    for (let i = 0; i < 5000; i++) meet(1);
-    // No shape has code now, so most objects are skipped.
-    let asked = 0;
-    for (let i = 0; i < 5000; i++) asked += Number(profiles.shouldLookUp(1));
-    expect(asked).toBeLessThan(2500);
-  });
-
-  test("learn nothing from an object whose number of keys differs from its signature", () => {
-    const { made, profiles } = craft();
-    for (let i = 0; i < 5000; i++) if (profiles.shouldLookUp(3)) profiles.codeFor(signatureOf(3, 1, 1))?.();
-    expect(made).toEqual([]);
   });
 });
 

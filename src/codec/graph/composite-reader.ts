@@ -1,14 +1,18 @@
 import type { Name } from "../classes/callable.ts";
+import { OpaqueValue } from "../classes/opaque.ts";
 import type { ReaderOptions } from "../classes/resolver.ts";
 import type { DecodeContext, FunctionLister } from "../context.ts";
 import type { Composite } from "../extension.ts";
+import { MAX_KNOWN_KEYS } from "../jit/shape-code.ts";
 import { gainedMembersReason } from "../registry/private-state.ts";
 import { matchContents } from "../registry/same-contents.ts";
 import { everySecond } from "../shapes/keys.ts";
-import type { ReadShape, ReadShapes } from "../shapes/read-shapes.ts";
-import { BackReferenceReader } from "../tables/back-reference-reader.ts";
+import { ReadShape } from "../shapes/read-shapes.ts";
+import { addShape, hashPrefix, isFrequent, ROOT } from "../shapes/shape-tree.ts";
 import * as c from "../wire/constants.ts";
+import { mix } from "../wire/encoded-keys.ts";
 import { isStoredError } from "../wire/errors.ts";
+import { COMPOSITE, ObjectReader } from "./object-reader.ts";
 
 /** Maximum number of values that `refersBefore` scans to improve an error message. */
 const MAX_SCANNED_FIELDS = 1000;
@@ -22,22 +26,16 @@ export class Restart {
 }
 
 /** Reads the fields of a `Composite`, and builds its object. `DecodeContext` documents the abstract members. */
-export abstract class CompositeReader extends BackReferenceReader implements DecodeContext {
+export abstract class CompositeReader extends ObjectReader implements DecodeContext {
   /** @internal */
   abstract readonly code: boolean;
   /** @internal */
   abstract readonly options: ReaderOptions | undefined;
-  /** @internal Null in format 1. */
-  shapes: ReadShapes | null = null;
   /** @internal */
   copiedClasses: readonly object[] = NO_CLASSES;
   /** Spares consecutive instances of one class a lookup. */
   private checkedClass: unknown = null;
 
-  /** @internal */
-  abstract read(depth: number): unknown;
-  /** @internal */
-  abstract readKey(): string | null;
   /** @internal */
   abstract readExtSize(lead: number): number;
   /** @internal */
@@ -47,19 +45,63 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
   /** @internal */
   abstract sharedBuffer(index: number, at: number): SharedArrayBuffer;
 
-  protected readShapedComposite({ head, keys }: ReadShape, type: Composite, depth: number): object {
+  protected readShapedComposite(shape: ReadShape, type: Composite, depth: number): object {
     const start = this.p;
-    const object = this.create(type, head, this.reserve(), start);
-    const fields = head.slice();
-    for (const key of keys) fields.push(key, this.read(depth));
-    this.fill(type, object, fields, start);
+    const object = this.create(type, shape.head, this.reserve(), start);
+    const values = this.readMany(shape.keys.length, depth);
+    if (shape.code === null) this.countReference(shape);
+    this.fillShaped(type, object, shape.head, shape, values, start);
     return object;
+  }
+
+  /** Reads an instance or an object without a prototype, which has `count` properties after its first fields. */
+  private readKeyed(type: Composite, count: number, slot: number, start: number, depth: number): object {
+    const head = this.readMany(type.firstKey!, depth);
+    const object = this.create(type, head, slot, start);
+    const values: unknown[] = new Array(count);
+    const shape = this.followKeys(ROOT, values, 0, 0, COMPOSITE, depth);
+    const { followed } = this;
+    if (followed === count) {
+      this.fillShaped(type, object, head, shape.plain, values, start);
+      this.shapes?.add(new ReadShape(shape.keys, type, head, shape));
+      return object;
+    }
+    const fields = fieldsOf(head, shape.keys.slice(0, followed), values);
+    let hash = hashPrefix(shape, followed, count);
+    for (let i = followed; i < count; i++) {
+      const key = this.readCachedKey();
+      hash = mix(hash, this.keyHash);
+      fields.push(key === null ? this.read(depth) : this.trackString(key));
+      fields.push(this.read(depth));
+    }
+    this.fill(type, object, fields, start);
+    if (isFrequent(hash)) addShape(everySecond(fields, head.length));
+    this.defineShape(type, fields);
+    return object;
+  }
+
+  private fillShaped(
+    type: Composite,
+    object: object,
+    head: readonly unknown[],
+    { keys, code }: ReadShape,
+    values: readonly unknown[],
+    at: number,
+  ): void {
+    try {
+      if (code !== null && !(object instanceof OpaqueValue) && code.fill(object, values)) return;
+    } catch (error) {
+      this.failFields(type, at, error);
+    }
+    this.fill(type, object, fieldsOf(head, keys, values), at);
   }
 
   protected readComposite(type: Composite, depth: number): object {
     const start = this.p;
     const slot = this.reserveFor(type);
     const count = this.readFieldCount(type);
+    const properties = (count - (type.firstKey ?? count)) >> 1;
+    if (properties > 0 && properties <= MAX_KNOWN_KEYS) return this.readKeyed(type, properties, slot, start, depth);
     const fields: unknown[] = new Array(count);
     let object: object | null = null;
     for (let i = 0; i < count; i++) {
@@ -175,4 +217,10 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
     if (error === undefined) this.fail(`invalid contents for extension type ${type.code}`, at);
     this.fail((error instanceof Error ? error.message : String(error)) + hint, at, error);
   }
+}
+
+function fieldsOf(head: readonly unknown[], keys: readonly string[], values: readonly unknown[]): unknown[] {
+  const fields = head.slice();
+  for (let i = 0; i < keys.length; i++) fields.push(keys[i], values[i]);
+  return fields;
 }

@@ -6,7 +6,7 @@ import { constructorOf, nativeAncestor } from "../classes/unsupported-reasons.ts
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { memberStep, type Step } from "../wire/path.ts";
-import { setProperty } from "./property.ts";
+import { defineOwn, setProperty } from "./property.ts";
 
 const step: Step = (index, key) => (index === 1 ? ".constructor" : memberStep(index, key));
 
@@ -53,8 +53,7 @@ export const instance: Composite<Record<string, unknown>> = {
 
 /** Defines an own property, bypassing any inherited setter. */
 function setOwn(object: Record<string, unknown>, key: string, value: unknown): void {
-  if (key in object)
-    Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
+  if (key in object) defineOwn(object, key, value);
   else setProperty(object, key, value);
 }
 

@@ -1,6 +1,5 @@
 import * as types from "node:util/types";
 import { ownKeyCount } from "../../runtime/values/object-size.ts";
-import { NIL, STR8 } from "../wire/constants.ts";
 
 /** Integer keys below this cost no extra memory, because JavaScriptCore allocates that many element slots anyway. */
 const DENSE_INDEXES = 10;
@@ -11,9 +10,7 @@ const SPARSE_INDEX = 100_000;
 
 let slots = 0;
 
-/** Keys whose first character code is below this may need `setProperty`. */
-let specialBelow = 0x3a;
-const ALL = 0x10000;
+let isPrototypeFrozen = false;
 
 /** Resets how many empty element slots a message of this size may still create. A nested decode may safely reset it. */
 export function allowSlots(bytes: number): void {
@@ -22,13 +19,13 @@ export function allowSlots(bytes: number): void {
 
 /**
  * Detects that the application has frozen `Object.prototype`, which makes assignments to `constructor` and similar keys
- * throw. From then on, all keys go through `setProperty`.
+ * throw. From then on, `setProperty` defines those keys.
  *
  * @returns true on first detection, in which case the failed message should be decoded again
  */
 export function detectFrozenPrototype(): boolean {
-  if (specialBelow === ALL || Object.isExtensible(Object.prototype)) return false;
-  specialBelow = ALL;
+  if (isPrototypeFrozen || Object.isExtensible(Object.prototype)) return false;
+  isPrototypeFrozen = true;
   return true;
 }
 
@@ -37,8 +34,8 @@ export function detectFrozenPrototype(): boolean {
  * as 999 makes JavaScriptCore allocate 1,000 slots, which would let a short message exhaust memory.
  */
 export function setProperty(object: Record<string, unknown>, key: string, value: unknown): void {
-  if (key === "__proto__" || (specialBelow === ALL && key in object)) {
-    Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
+  if (key === "__proto__" || (isPrototypeFrozen && key in object)) {
+    defineOwn(object, key, value);
     return;
   }
   if (isFarIndex(key) && !Object.hasOwn(object, Number(key) - 1)) {
@@ -51,20 +48,9 @@ export function setProperty(object: Record<string, unknown>, key: string, value:
   object[key] = value;
 }
 
-/** Whether a key may need `setProperty`: it starts with `_` or may be an index, or `Object.prototype` is frozen. */
-export function isSpecialKey(key: string): boolean {
-  return isSpecialUnit(key.charCodeAt(0));
-}
-
-/** Like `isSpecialKey`, for the encoded key at `p`. Reading a character of the decoded key would flatten it first. */
-export function maybeSpecialKeyAt(bytes: Uint8Array, p: number): boolean {
-  const lead = bytes[p]!;
-  if (lead < NIL) return isSpecialUnit(bytes[p + 1]!);
-  return lead !== STR8 || isSpecialUnit(bytes[p + 2]!);
-}
-
-function isSpecialUnit(unit: number): boolean {
-  return unit < specialBelow || unit === 0x5f;
+/** Defines an ordinary property, bypassing any inherited setter. */
+export function defineOwn(object: object, key: string, value: unknown): void {
+  Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
 }
 
 /** Whether a key is an integer for which JavaScriptCore would allocate many empty array slots below it. */
@@ -77,7 +63,20 @@ export function isFarIndex(key: string): boolean {
 
 /** Whether these keys would allocate many empty array slots. If so, callers avoid generated code, which has no cap. */
 export function areSparse(keys: readonly string[]): boolean {
-  return keys.some(key => isFarIndex(key) && !keys.includes(String(Number(key) - 1)));
+  return emptySlotsOf(keys) > 0;
+}
+
+/** Returns the number of empty array slots that these keys may allocate. */
+export function emptySlotsOf(keys: readonly string[]): number {
+  const gaps = keys.filter(key => isFarIndex(key) && !keys.includes(String(Number(key) - 1)));
+  return gaps.reduce((sum, key) => sum + Number(key), 0);
+}
+
+/** Charges empty array slots to the message, and returns true, if it may still create that many. */
+export function takeSlots(count: number): boolean {
+  if (count > slots) return false;
+  slots -= count;
+  return true;
 }
 
 /** Counts an object's index keys, which are listed before all others. */

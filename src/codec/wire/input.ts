@@ -1,26 +1,36 @@
 import { MAX_ARRAY_LENGTH } from "../../runtime/values/object-size.ts";
 import * as c from "./constants.ts";
+import { cacheText, findText, hashKey, lastWord, MAX_CACHED_BYTES } from "./encoded-keys.ts";
 import { DecodeError } from "./errors.ts";
 import { locate, type PathContext } from "./locate.ts";
-import { latin1Slice, readText, textProblem } from "./text.ts";
+import { latin1Slice, readUtf8, textProblem } from "./text.ts";
 
 /** Short strings are sliced from one decoded run of this many bytes, the window. Each slice keeps it in memory. */
 const WINDOW_BYTES = 1024;
 const WINDOWED_BYTES = 128;
-/** Minimum message size for windows if the input array is the same as last time, and so needs no new DataView. */
-const MIN_REUSED_BYTES = 64;
-/** Strings up to this size don't start a window, because a hit in the string cache of `readText` is just as fast. */
+/** Strings up to this size are looked up in a cache, by their two words. */
 const SHORT_BYTES = 8;
-/** Strings of at least this size often miss that cache, so are sliced from the current window if it covers them. */
-const MIN_SLICED_BYTES = 4;
+const SHORT_SLOT_BITS = 11;
+const shortStrings: string[] = new Array(1 << SHORT_SLOT_BITS).fill("");
+/** The size, first word and last word of each. */
+const shortWords = new Int32Array(3 << SHORT_SLOT_BITS);
+/** While strings miss a cache, only one in this many is added. A prime, so that all properties get their turn. */
+const SAMPLED_MISS = 17;
+/** The cache of `readAscii` pays only with this many hits for each miss. A hit subtracts 1 from the score. */
+const MISS_SCORE = 8;
+const MAX_MISS_SCORE = 64;
+const NOT_ASCII = 0x80808080 | 0;
 /** If fewer strings than this are sliced from a window, the next `UNWINDOWED_STRINGS` get none. */
-const MIN_WINDOW_USES = 3;
+const MIN_WINDOW_USES = 2;
 const UNWINDOWED_STRINGS = 16;
 
-/** Up to this message size, assembling doubles byte by byte is cheaper than creating a DataView. */
-const SMALL_BYTES = 256;
-const double = new Float64Array(1);
-const doubleBytes = new Uint8Array(double.buffer);
+/** Copying an array of up to this size behind an existing DataView is cheaper than creating one for it. */
+const COPIED_BYTES = 4096;
+const LOOPED_BYTES = 16;
+const copy = new Uint8Array(COPIED_BYTES);
+const copyView = new DataView(copy.buffer);
+/** Whether a decoder is using `copy`. A deserializer may decode another message meanwhile. */
+let isCopyTaken = false;
 
 const EMPTY = new Uint8Array(0);
 /** Limit on the total `maxByteLength` of a message's resizable buffers. */
@@ -61,11 +71,16 @@ export abstract class Input {
   /** Number of strings sliced from the current window. */
   private windowUses = 0;
   private unwindowed = 0;
-  private windows = false;
-  private viewed: Uint8Array = EMPTY;
+  private unsampled = 0;
+  private missScore = 0;
+  /** Whether the last message was in the same array. */
+  private isReused = false;
+  private viewedBytes = 0;
 
   protected open(bytes: Uint8Array, start: number, end: number): void {
-    this.windows = end - start >= (bytes === this.bytes ? MIN_REUSED_BYTES : WINDOW_BYTES);
+    this.isReused = bytes === this.bytes;
+    // An array over a resizable buffer may have grown or shrunk.
+    if (!this.isReused || bytes.length !== this.viewedBytes) this.view = null;
     this.bytes = bytes;
     this.failure = null;
     this.reservable = MAX_RESERVED_BYTES;
@@ -86,16 +101,32 @@ export abstract class Input {
   protected close(): void {
     this.bytes = EMPTY;
     this.window = "";
-    this.viewed = EMPTY;
     this.view = null;
   }
 
-  /** Returns a DataView, which is created on demand: it costs as much as decoding a small message. */
+  /** Call at the end of each message. */
+  protected releaseCopy(): void {
+    if (this.view !== copyView) return;
+    this.view = null;
+    isCopyTaken = false;
+  }
+
+  /** Returns a DataView with the contents of `bytes`, at the same offsets. Its buffer may be another. */
   dataView(): DataView {
-    const bytes = this.bytes;
-    if (this.viewed === bytes && this.view !== null) return this.view;
-    this.viewed = bytes;
-    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    return this.view ?? this.createView();
+  }
+
+  private createView(): DataView {
+    const { bytes } = this;
+    this.viewedBytes = bytes.length;
+    if (this.isReused || isCopyTaken || bytes.length > COPIED_BYTES) {
+      this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    } else {
+      if (bytes.length > LOOPED_BYTES) copy.set(bytes);
+      else for (let i = 0; i < bytes.length; i++) copy[i] = bytes[i]!;
+      isCopyTaken = true;
+      this.view = copyView;
+    }
     return this.view;
   }
 
@@ -209,14 +240,7 @@ export abstract class Input {
     const p = this.p;
     if (this.end - p < 8) this.truncated();
     this.p = p + 8;
-    if (this.end - this.start <= SMALL_BYTES) return this.assembleF64(p);
     return this.dataView().getFloat64(p);
-  }
-
-  private assembleF64(p: number): number {
-    const { bytes } = this;
-    for (let i = 0; i < 8; i++) doubleBytes[7 - i] = bytes[p + i]!;
-    return double[0]!;
   }
 
   /** Reads a required non-negative safe integer of any width. */
@@ -250,40 +274,73 @@ export abstract class Input {
     const end = p + size;
     if (end > this.end) this.truncated();
     this.p = end;
-    if (size > SHORT_BYTES && size <= WINDOWED_BYTES && this.windows) {
-      const text = this.readWindowed(p, end);
-      if (text !== null) return text;
-    } else if (size >= MIN_SLICED_BYTES && size <= SHORT_BYTES && p >= this.windowStart && end <= this.windowEnd) {
-      const view = this.dataView();
-      if (((view.getInt32(p, true) | view.getInt32(end - 4, true)) & 0x80808080) === 0) return this.sliceWindow(p, end);
-    }
-    return readText(this.bytes, p, end) ?? this.fail(textProblem(size), p);
-  }
-
-  /**
-   * Reads an ASCII string as a slice of a window shared with the following strings, which is five times faster than
-   * allocating. Returns null if the string is not ASCII, or windows are not paying off.
-   */
-  private readWindowed(p: number, end: number): string | null {
-    const { bytes } = this;
-    // Check eight bytes at a time. The string is longer than that, so the last eight may overlap the others.
+    if (size === 0) return "";
+    if (size > WINDOWED_BYTES) return this.readUnicode(p, end);
     const view = this.dataView();
+    if (size <= SHORT_BYTES) return this.readShort(view, p, size);
+    // Check eight bytes at a time. The string is longer than that, so the last eight may overlap the others.
     const last = end - 8;
     let union = view.getInt32(last, true) | view.getInt32(last + 4, true);
     for (let i = p; i < last; i += 8) union |= view.getInt32(i, true) | view.getInt32(i + 4, true);
-    if ((union & 0x80808080) !== 0) return null;
-    if (p < this.windowStart || end > this.windowEnd) {
-      if (this.windowUses < MIN_WINDOW_USES) {
-        if (++this.unwindowed <= UNWINDOWED_STRINGS) return null;
-        this.unwindowed = 0;
-      }
-      this.windowUses = 0;
-      this.windowStart = p;
-      // A short remainder would not pay for a window of its own.
-      this.windowEnd = this.end - p < 2 * WINDOW_BYTES ? this.end : p + WINDOW_BYTES;
-      this.window = latin1Slice.call(bytes, p, this.windowEnd);
-    }
+    if ((union & NOT_ASCII) !== 0) return this.readUnicode(p, end);
+    if ((p < this.windowStart || end > this.windowEnd) && !this.openWindow(p)) return this.readAscii(view, p, size);
     return this.sliceWindow(p, end);
+  }
+
+  /** Reads a string without a window. It may be one of a few categories, or an id that never repeats. */
+  private readAscii(view: DataView, p: number, size: number): string {
+    const { bytes } = this;
+    if (size > MAX_CACHED_BYTES || (this.missScore > MAX_MISS_SCORE / 2 && !this.isSampled()))
+      return latin1Slice.call(bytes, p, p + size);
+    const hash = hashKey(view, p, size);
+    const text = findText(view, p, size, hash);
+    this.missScore =
+      text === null ? Math.min(this.missScore + MISS_SCORE, MAX_MISS_SCORE) : Math.max(this.missScore - 1, 0);
+    return text ?? cacheText(bytes, view, p, size, hash)!;
+  }
+
+  private isSampled(): boolean {
+    this.unsampled = (this.unsampled + 1) % SAMPLED_MISS;
+    return this.unsampled === 0;
+  }
+
+  private readUnicode(p: number, end: number): string {
+    return readUtf8(this.bytes, p, end) ?? this.fail(textProblem(end - p), p);
+  }
+
+  private readShort(view: DataView, p: number, size: number): string {
+    const last = lastWord(view, p, size);
+    const first = size > 4 ? view.getInt32(p, true) : 0;
+    const slot = Math.imul(Math.imul(first, 31) + last + size, 0x9e3779b1) >>> (32 - SHORT_SLOT_BITS);
+    const w = slot * 3;
+    if (shortWords[w] === size && shortWords[w + 1] === first && shortWords[w + 2] === last) return shortStrings[slot]!;
+    const end = p + size;
+    const isAscii = ((first | last) & NOT_ASCII) === 0;
+    // Most strings that miss the cache are ids that never repeat.
+    if (isAscii && p >= this.windowStart && end <= this.windowEnd && !this.isSampled()) return this.sliceWindow(p, end);
+    const text = isAscii ? latin1Slice.call(this.bytes, p, end) : this.readUnicode(p, end);
+    shortWords[w] = size;
+    shortWords[w + 1] = first;
+    shortWords[w + 2] = last;
+    shortStrings[slot] = text;
+    return text;
+  }
+
+  /**
+   * Starts a window at `p`. Slicing a string from it is five times faster than decoding it. Returns false if windows
+   * are not paying off.
+   */
+  private openWindow(p: number): boolean {
+    if (this.windowUses < MIN_WINDOW_USES) {
+      if (++this.unwindowed <= UNWINDOWED_STRINGS) return false;
+      this.unwindowed = 0;
+    }
+    this.windowUses = 0;
+    this.windowStart = p;
+    // A short remainder would not pay for a window of its own.
+    this.windowEnd = this.end - p < 2 * WINDOW_BYTES ? this.end : p + WINDOW_BYTES;
+    this.window = latin1Slice.call(this.bytes, p, this.windowEnd);
+    return true;
   }
 
   private sliceWindow(p: number, end: number): string {

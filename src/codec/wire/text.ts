@@ -17,11 +17,8 @@ export function utf8Length(text: string): number {
   return Buffer.byteLength(text, "utf8");
 }
 
-/** Strings up to this size go through the `recent` cache. */
-const CACHED_BYTES = 16;
 /** Up to this size a loop checks for ASCII; longer strings go straight to the native decoder. */
 const SCANNED_BYTES = 48;
-const SLOTS = 2048;
 
 export const TOO_LONG = `a string of more than ${MAX_STRING_LENGTH} characters, which is this runtime's limit`;
 
@@ -30,14 +27,9 @@ export function textProblem(size: number): string {
   return size > MAX_STRING_LENGTH ? `invalid UTF-8, or ${TOO_LONG}` : "invalid UTF-8";
 }
 
-/** Direct-mapped cache of short ASCII strings. Comparing ten bytes is five times faster than allocating a string. */
-const recent: string[] = new Array(SLOTS).fill("");
-
 /** Decodes bytes `[start, end)`. Returns null if they are not valid UTF-8. */
 export function readText(bytes: Uint8Array, start: number, end: number): string | null {
-  const size = end - start;
-  if (size <= CACHED_BYTES) return readShort(bytes, start, end);
-  if (size <= SCANNED_BYTES) {
+  if (end - start <= SCANNED_BYTES) {
     let union = 0;
     for (let i = start; i < end; i++) union |= bytes[i]!;
     if (union < 0x80) return latin1Slice.call(bytes, start, end);
@@ -45,37 +37,8 @@ export function readText(bytes: Uint8Array, start: number, end: number): string 
   return readUtf8(bytes, start, end);
 }
 
-function readShort(bytes: Uint8Array, start: number, end: number): string | null {
-  const size = end - start;
-  if (size === 0) return "";
-  const slot = asciiSlot(bytes, start, end, SLOTS);
-  if (slot < 0) return readUtf8(bytes, start, end);
-  const known = recent[slot]!;
-  if (known.length === size && isAsciiAt(known, bytes, start)) return known;
-  const text = latin1Slice.call(bytes, start, end);
-  recent[slot] = text;
-  return text;
-}
-
-/** Hashes bytes `[start, end)` to one of `slots` cache slots, a power of two. Returns -1 if they are not ASCII. */
-function asciiSlot(bytes: Uint8Array, start: number, end: number, slots: number): number {
-  let hash = end - start;
-  let union = 0;
-  for (let i = start; i < end; i++) {
-    const byte = bytes[i]!;
-    union |= byte;
-    hash = (Math.imul(hash, 31) + byte) | 0;
-  }
-  return union < 0x80 ? (hash ^ (hash >>> 11)) & (slots - 1) : -1;
-}
-
-/** Whether the bytes at `p` start with the ASCII string `text`. */
-export function isAsciiAt(text: string, bytes: Uint8Array, p: number): boolean {
-  for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) !== bytes[p + i]) return false;
-  return true;
-}
-
-function readUtf8(bytes: Uint8Array, start: number, end: number): string | null {
+/** Like `readText`, for bytes that are long or known not to be ASCII. */
+export function readUtf8(bytes: Uint8Array, start: number, end: number): string | null {
   // `utf8Slice` rejects more bytes than the maximum string length, even if they would decode to a shorter string.
   if (end - start > MAX_STRING_LENGTH) return readStrictly(bytes, start, end);
   const text = utf8Slice.call(bytes, start, end);
@@ -85,42 +48,4 @@ function readUtf8(bytes: Uint8Array, start: number, end: number): string | null 
 
 function readStrictly(bytes: Uint8Array, start: number, end: number): string | null {
   return attempt(() => strict.decode(bytes.subarray(start, end))) ?? null;
-}
-
-/** Longer keys are not cached. */
-const MAX_KEY_BYTES = 31;
-const KEY_SLOTS = 4096;
-
-/**
- * A recently decoded key, and the slot of the key that followed it. Similar objects repeat their key order, so the next
- * key can usually be predicted and compared without hashing.
- *
- * `next` is a slot index rather than a reference, because a chain of references could keep evicted keys alive.
- */
-export class Key {
-  next = 0;
-
-  constructor(
-    readonly text: string,
-    readonly slot: number,
-  ) {}
-}
-
-/** Cached ASCII keys by hash. A collision overwrites the slot. Unused slots hold the empty key. */
-export const recentKeys: Key[] = new Array(KEY_SLOTS).fill(new Key("", 0));
-
-/** Dummy keys, indexed by an object's key count modulo 16, whose `next` predicts that object's first key. */
-export const keyHeads: readonly Key[] = Array.from({ length: 16 }, () => new Key("", 0));
-
-/** Returns the cached key for bytes `[start, end)`, adding it if needed; null if it is not ASCII or too long. */
-export function findKey(bytes: Uint8Array, start: number, end: number): Key | null {
-  const size = end - start;
-  if (size > MAX_KEY_BYTES) return null;
-  const slot = asciiSlot(bytes, start, end, KEY_SLOTS);
-  if (slot < 0) return null;
-  const known = recentKeys[slot]!;
-  if (known.text.length === size && isAsciiAt(known.text, bytes, start)) return known;
-  const key = new Key(latin1Slice.call(bytes, start, end), slot);
-  recentKeys[slot] = key;
-  return key;
 }
