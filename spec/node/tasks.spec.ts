@@ -90,6 +90,24 @@ const app = new AppFolder({
       const { isHooked } = createRequire(import.meta.url)("./hooked.ts");
       console.log(JSON.stringify([observe(), await pool.run(probe), await pool.run(isHooked)]));
     }`,
+  "modes.json": JSON.stringify({
+    nodeOptions: { inspect: true, "inspect-port": 0, "entry-url": true, import: ["./imported.mjs"] },
+  }),
+  "imported.mjs": 'import "./pre load.mjs";',
+  "modes.mjs": 'await (await import("./probe.mjs")).compare();',
+  "flags.mjs": `
+    import { isWorker, Pool, task } from "plasmid-store/tasks";
+    const flags = task(import.meta, "flags", () => process.execArgv);
+    if (!isWorker) {
+      await using pool = await ${OPEN};
+      console.log(JSON.stringify(await pool.run(flags)));
+    }`,
+  "point.mjs": "export class Point {}",
+  "permission.mjs": `
+    import { Store } from "plasmid-store";
+    import { Point } from "./point.mjs";
+    using store = Store.open("permitted", { capacity: "1MiB" });
+    console.log(store.peek(store.put(new Point())) instanceof Point);`,
   "thread.mjs": `
     import { isMainThread, Worker } from "node:worker_threads";
     import { Pool } from "plasmid-store/tasks";
@@ -141,6 +159,31 @@ test("workers get the flags, hooks, variables and directory of their host, but n
   const [host, worker, isHooked] = JSON.parse(stdout);
   expect(host).toMatchObject({ env: ["APP_KEPT"], preloads: ["required", "imported"], hasGc: true, isInspected: true });
   expect([worker, isHooked]).toEqual([{ ...host, isInspected: false }, true]);
+}, 60_000);
+
+test.each([
+  ["a configuration file", ["--config-file=modes.json"]],
+  ["the command line", ["--inspect_port=127.0.0.1:0", "--inspect", "--entry_url", "--import=./pre load.mjs"]],
+])(
+  "workers get the preloads but not the modes that %s selects",
+  async (_, flags) => {
+    const { stdout } = await run(["-r", "./preload.cjs", "--unhandled-rejections=none", ...flags, "modes.mjs"]);
+    const [host, worker] = JSON.parse(stdout);
+    expect(host).toMatchObject({ preloads: ["required", "imported"], isInspected: true });
+    expect(worker).toEqual({ ...host, isInspected: false });
+  },
+  60_000,
+);
+
+test("workers don't inherit the time limit of their host", async () => {
+  const { stdout } = await run(["--process-timeout", "1h", "--no-warnings", "flags.mjs"]);
+  expect(JSON.parse(stdout)).toEqual(["--no-warnings"]);
+}, 60_000);
+
+test("with --permission, classes get their automatic names from --allow-inspector", async () => {
+  const forStores = ["--allow-addons", "--allow-fs-read=*", "--allow-fs-write=*"];
+  const { stdout } = await run(["--permission", ...forStores, "--allow-inspector", "permission.mjs"]);
+  expect(stdout).toBe("true\n");
 }, 60_000);
 
 test("a module that only its host has compiled, as under ts-jest, fails with the advice to use a loader", async () => {

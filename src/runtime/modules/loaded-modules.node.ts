@@ -90,7 +90,8 @@ export const HIDES_RUNNING_MODULES: boolean = false;
 
 export function listingFailure(): string | undefined {
   if (obstacle === undefined) return undefined;
-  return `ES modules are found through node:inspector, which failed: ${(obstacle as Error).message}`;
+  const advice = process.permission === undefined ? "" : " (pass --allow-inspector)";
+  return `ES modules are found through node:inspector, which failed${advice}: ${(obstacle as Error).message}`;
 }
 
 export function loadedModules(): string[] {
