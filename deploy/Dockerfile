@@ -1,4 +1,4 @@
-# The standalone server. Build the executable first: bun run binary
+# The standalone server. Build the executable first: npm run binary
 #   docker build -f deploy/Dockerfile -t plasmid .
 #
 # With the host's shared memory, the store outlives the container. Applications reach it if they run as user 1000, on

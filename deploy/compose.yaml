@@ -1,5 +1,5 @@
 # A cluster of two nodes in containers. It needs the program, and a file with a token and the secret of the cluster:
-#   bun run binary
+#   npm run binary
 #   (umask 077; printf 'write %s\nnode %s\n' $(openssl rand -hex 16) $(openssl rand -hex 32) > deploy/tokens)
 #   docker compose -f deploy/compose.yaml up --build
 # The containers run as user 1000, who must own that file.
@@ -34,7 +34,7 @@ name: plasmid
 
 services:
   directory:
-    image: valkey/valkey:8.1
+    image: valkey/valkey:9.1
     # Nodes write their entries again, so nothing has to be saved.
     command: ["valkey-server", "--save", "", "--appendonly", "no"]
     restart: on-failure

@@ -13,7 +13,7 @@ export interface CommandResult {
 interface RunOptions {
   /** The working directory. Default: the checkout. */
   cwd?: string;
-  env?: Record<string, string>;
+  env?: Record<string, string | undefined>;
   /** Kills the process and its descendants after this time. */
   timeoutMs?: number;
   /** Whenever standard output has been silent for this time, adds the processes that are alive to the output. */

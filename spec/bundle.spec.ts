@@ -2,7 +2,6 @@ import { expect, test } from "bun:test";
 import { readdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../scripts/paths.ts";
-import { installHostBun, NEWER_BUN } from "../scripts/platforms/bun.ts";
 import { installPackage } from "./support/package.ts";
 import { runProgram, temporaryFolder } from "./support/program.ts";
 
@@ -130,7 +129,7 @@ test("bun compile has no warning for a program that uses every subpath, and the 
     await load(pool.store, file);
     console.log(count, below("a"), await pool.get(double.submit(pool.store.peek<number>("half")!)));`,
   );
-  const compile = [await installHostBun(NEWER_BUN), "compile", "main.ts", "--outfile", "app"];
+  const compile = [process.execPath, "compile", "main.ts", "--outfile", "app"];
   const { exitCode, stderr } = Bun.spawnSync(compile, { cwd: folder.path });
   expect(stderr.toString()).not.toMatch(/warn|error/);
   expect(exitCode).toBe(0);

@@ -3,7 +3,6 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { root } from "../scripts/paths.ts";
-import { installHostBun, NEWER_BUN } from "../scripts/platforms/bun.ts";
 import { TestCluster } from "./cluster/cluster.ts";
 import { ServeProcess, TestFolder } from "./server/serve.ts";
 import { outputOf } from "./support/child-output.ts";
@@ -109,13 +108,15 @@ interface Built extends Disposable {
 }
 
 /** Builds into a directory outside the project. `flags` follow `bun`, and start with its subcommand. */
-function build(entry: string, flags: string, bun = process.execPath): Built {
+function build(entry: string, flags: string): Built {
   const out = join(folder.path, `out ${count++}`);
   const isCompiled = flags.includes("compile");
   const file = join(out, isCompiled ? "app" : "app.js");
   mkdirSync(out);
   const target = isCompiled ? ["--outfile", file] : ["--target=bun", "--outdir", out, "--entry-naming=app.js"];
-  const { exitCode, stderr } = Bun.spawnSync([bun, ...flags.split(" "), entry, ...target], { cwd: project });
+  const { exitCode, stderr } = Bun.spawnSync([process.execPath, ...flags.split(" "), entry, ...target], {
+    cwd: project,
+  });
   expect(exitCode === 0 ? "" : String(stderr)).toBe("");
   const command = isCompiled ? [file] : [process.execPath, file];
   return { file, command, [Symbol.dispose]: () => rmSync(out, { recursive: true }) };
@@ -179,7 +180,7 @@ describe.each([
 });
 
 test("a program from bun compile runs tasks and actors", async () => {
-  using app = build("guarded.ts", "compile", await installHostBun(NEWER_BUN));
+  using app = build("guarded.ts", "compile");
   expect(await run(app, ["open"])).toEqual([bundledOutput("open"), ""]);
 }, 300_000);
 

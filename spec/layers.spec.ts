@@ -64,8 +64,7 @@ describe("this repository", () => {
         : path === "cluster/index.ts" || ofCli.test(path) || !(onlyOnBun.match(path) || ONLY_ON_BUN.test(`/${path}`));
     const portable = typeScriptSources(join(root, "src")).filter(({ path }) => isPortable(path));
     const usingBun = portable.filter(({ path }) => usesBun(readFileSync(join(root, "src", path), "utf8")));
-    // Only the collector of Bun imports this one.
-    expect(usingBun.map(({ path }) => path)).toEqual(["runtime/collector/jit-roots.ts"]);
+    expect(usingBun.map(({ path }) => path)).toEqual([]);
     const usedOnBun = portable.flatMap(({ path, uses }) =>
       uses
         .filter(

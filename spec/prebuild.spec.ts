@@ -146,7 +146,7 @@ test("a package without the WebAssembly core says how to get one, and a core bui
   copyPackage(copy);
   const env = { ...process.env, PLASMID_BACKEND: "memory" };
   const runTour = () => runExample(tourInOneProcess(), { project: folder.path, env });
-  await expect(runTour()).rejects.toThrow("Install the package from npm, which has it: bun add plasmid-store");
+  await expect(runTour()).rejects.toThrow("Install the package from npm, which has it: npm install plasmid-store");
 
   await buildMemoryCore(undefined, join(copy, "prebuilds", "memory", "plasmid.wasm"));
   await runTour();

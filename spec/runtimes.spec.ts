@@ -52,7 +52,7 @@ test("the command reports what it needs if the PATH has no runtime", async () =>
   const version = () => run([command, "--version"], { env: { PATH: folder.path } });
   expect(await version()).toMatchObject({
     code: 1,
-    output: expect.stringMatching(/^plasmid needs Bun .* Node\.js 26.*\n$/),
+    output: expect.stringMatching(/^plasmid needs Bun or Node\.js 26.*\n$/),
   });
   symlinkSync(await installNode("18.20.8"), join(folder.path, "node"));
   expect(await version()).toMatchObject({
@@ -73,8 +73,9 @@ test("the command reports what it needs if the PATH has no runtime", async () =>
 test("a Bun version below the minimum in package.json is refused", () => {
   const { engines } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { engines: { bun: string } };
   expect(engines.bun).toBe(`>=${OLDEST_BUN}`);
-  expect(readFileSync(command, "utf8")).toContain(`plasmid needs Bun ${OLDEST_BUN} or newer`);
+  for (const page of ["README.md", "CONTRIBUTING.md", "docs/start/install.md"])
+    expect(readFileSync(join(root, page), "utf8")).toContain(`Bun ${OLDEST_BUN.replace(/\.0$/, "")} or `);
   const checkBun = (version: string) => checkRuntime(nativeCoreObstacle(version));
-  for (const version of [OLDEST_BUN, "1.5.0", "1.10.0", "2.0.0"]) checkBun(version);
-  for (const version of ["1.4.4", "1.2.22", "0.8.1"]) expect(() => checkBun(version)).toThrow(PlatformError);
+  for (const version of [OLDEST_BUN, "1.10.0", "2.0.0"]) checkBun(version);
+  for (const version of ["1.4.5", "1.2.22", "0.8.1"]) expect(() => checkBun(version)).toThrow(PlatformError);
 });

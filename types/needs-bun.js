@@ -4,7 +4,7 @@ const runtime =
   : typeof process === "object" ? `Node.js ${process.versions.node}`
   : "another runtime";
 
-const needsRuntime = `plasmid-store needs Node.js 26 or newer, or Bun 1.4.5 or newer, but was resolved for neither, and runs on ${runtime}. Import it only in server code, and leave it out of bundles for browsers and edge runtimes.`;
+const needsRuntime = `plasmid-store needs Node.js 26 or newer, or Bun 1.5.0 or newer, but was resolved for neither, and runs on ${runtime}. Import it only in server code, and leave it out of bundles for browsers and edge runtimes.`;
 
 const isBundled = 'This program was bundled for another runtime than Bun. Use "bun build --target bun", or leave plasmid-store out of the bundle.';
 

@@ -131,7 +131,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: valkey
-          image: valkey/valkey:8.1
+          image: valkey/valkey:9.1
           # Nodes write their entries again, so nothing has to be saved.
           command: [valkey-server, --save, "", --appendonly, "no", --requirepass, $(DIRECTORY_PASSWORD)]
           env:

@@ -51,7 +51,7 @@ interface Flight {
 }
 
 async function flightMetrics(): Promise<unknown> {
-  const { Counter, Histogram, Registry } = await import("prom-client");
+  const { Counter, Histogram, Registry } = await import("@prometheus-io/client");
   const registry = new Registry();
   const common = { registers: [registry], labelNames: ["origin", "destination"] };
   const miles = new Counter({ ...common, name: "flown_miles_total", help: "Distance flown." });

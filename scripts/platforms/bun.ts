@@ -8,18 +8,13 @@ import { installFromNpm } from "../tools/npm.ts";
 /** The directory for each platform's tools and builds. */
 export const PLATFORMS_DIRECTORY = join(root, "build", "platforms");
 
-/** The oldest version that the package supports. */
-export const OLDEST_BUN = "1.4.5";
-/** The Bun version that a fresh install gets. `verify:release` runs the specs on it too. */
-export const NEWER_BUN = "1.5.0";
-
 /** Downloads a Bun release from npm, and returns its path. */
 export function installBun(name: string, version: string): Promise<string> {
   return installFromNpm(name, version, "bin/bun");
 }
 
 /** Downloads a version of Bun for this machine, and returns its path. */
-export function installHostBun(version: string): Promise<string> {
+function installHostBun(version: string): Promise<string> {
   return installBun(process.arch === "arm64" ? "@oven/bun-linux-aarch64" : "@oven/bun-linux-x64", version);
 }
 

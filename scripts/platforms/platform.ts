@@ -1,11 +1,12 @@
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
+import { OLDEST_BUN } from "../../src/runtime/process/process.ts";
 import { run, tail } from "../command.ts";
 import { root } from "../paths.ts";
 import { coreFor, prebuild, TARGETS, type TargetName } from "../release/prebuild.ts";
 import { findZig } from "../tools/zig.ts";
-import { installBun, OLDEST_BUN, PLATFORMS_DIRECTORY } from "./bun.ts";
+import { installBun, PLATFORMS_DIRECTORY } from "./bun.ts";
 import { MissingError, requireProgram } from "./missing.ts";
 import { linkLibstdcxx } from "./musl.ts";
 import { findEmulator } from "./qemu.ts";

@@ -5,7 +5,10 @@
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
-/** Each root forms one chunk with the modules below `within` that it imports, and that no earlier root has taken. */
+/**
+ * Each root forms one chunk with the modules below `within` that it imports, and that no earlier root has taken. The
+ * same goes for package.json.
+ */
 const GROUPS = [
   { root: "src/codec/functions/runtime.ts", within: "src" },
   { root: "src/codec/index.ts", within: "src" },
@@ -18,7 +21,7 @@ const transpiler = new Bun.Transpiler({ loader: "ts" });
 function staticImportsOf(file: string, text: string): string[] {
   return transpiler
     .scanImports(text.replace(/^#!.*/, ""))
-    .filter(({ kind, path }) => kind === "import-statement" && /^\..*\.ts$/.test(path))
+    .filter(({ kind, path }) => kind === "import-statement" && /^\..*(\.ts|\/package\.json)$/.test(path))
     .map(({ path }) => join(dirname(file), path));
 }
 
@@ -43,9 +46,9 @@ export function withMergedChunks(
   for (const { root, within } of GROUPS) {
     const reached = new Set([join(directory, root)]);
     for (const path of reached) {
-      if (rootOf.has(path) || !path.startsWith(join(directory, within))) continue;
+      if (rootOf.has(path) || !(path.startsWith(join(directory, within)) || path.endsWith(".json"))) continue;
       rootOf.set(path, join(directory, root));
-      for (const imported of imports.get(path)!) reached.add(imported);
+      for (const imported of imports.get(path) ?? []) reached.add(imported);
     }
   }
   const files = { ...virtual };

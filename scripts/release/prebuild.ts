@@ -2,6 +2,7 @@ import { mkdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { coreSources, FLAGS, LINK_FLAGS } from "../../src/native/compile.ts";
 import { buildMemoryCore, MEMORY_CORE } from "../build/memory-core.ts";
+import { exitOnSetupError, installPackages } from "../build/setup.ts";
 import { run, tail } from "../command.ts";
 import { root } from "../paths.ts";
 import { findZig } from "../tools/zig.ts";
@@ -64,6 +65,8 @@ export async function prebuild(zig: string, core: CoreName, library: string = pr
 }
 
 if (import.meta.main) {
+  // Packing, which comes next, bundles the dependencies.
+  await installPackages().catch(exitOnSetupError);
   const zig = await findZig();
   if (typeof zig !== "string") {
     console.error(zig.missing);

@@ -36,7 +36,7 @@ const INTERNAL_FILES = ["src/tasks/protocol.json", "src/tasks/worker/main.ts"];
 const isOfProgram = (entry: string) => /^src\/(cli|server)\//.test(entry);
 
 /** Packages that only the server and the other commands load on demand. */
-const PROGRAM_PACKAGES = ["prom-client", "@exodus/bytes/encoding.js"];
+const PROGRAM_PACKAGES = ["@prometheus-io/client", "@exodus/bytes/encoding.js"];
 
 /** The paths of the tarball's entry points. */
 function entryFiles(directory: string): string[] {

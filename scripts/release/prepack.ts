@@ -9,7 +9,7 @@ const missing = (Object.keys(CORES) as CoreName[]).filter(core => !existsSync(pr
 if (missing.length > 0 || !existsSync(MEMORY_CORE)) {
   const names = [...missing, ...(existsSync(MEMORY_CORE) ? [] : ["memory"])].join(", ");
   console.error(
-    `The package needs a core for each architecture, and one for in-process stores. Missing: ${names}. Build them with bun run build:prebuilds.`,
+    `The package needs a core for each architecture, and one for in-process stores. Missing: ${names}. Build them with npm run build:prebuilds.`,
   );
   process.exit(1);
 }

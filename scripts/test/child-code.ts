@@ -17,6 +17,7 @@ import type { Environment } from "./environment.ts";
 const INTERNAL_MODULES = [
   "src/runtime/time/clock.ts",
   "src/runtime/values/hash.ts",
+  "src/runtime/process/process.ts",
   "src/base/attempt.ts",
   "src/base/errors.ts",
   "src/base/timeouts.ts",

@@ -5,7 +5,6 @@ import { buildNodeBundle } from "../node/bundle.ts";
 import { FIRST_NODE, installNode, NEWEST_NODE } from "../node/install.ts";
 import { nodeSpecs, runSpecsOnNode } from "../node/specs.ts";
 import { root } from "../paths.ts";
-import { NEWER_BUN, runSpecsOnBun } from "../platforms/bun.ts";
 import { inProcessSteps } from "../platforms/in-process.ts";
 import { platformSteps } from "../platforms/steps.ts";
 import { platformSpecs } from "../platforms/suite.ts";
@@ -42,12 +41,6 @@ export const RELEASE_STAGES: readonly Stage[] = [
     about: "the library's specs with in-process stores, on Bun and Node.js",
     programs: ["zig", "redis-server"],
     run: inProcessSteps,
-  },
-  {
-    name: "bun",
-    about: `the specs of verify, features and compat on Bun ${NEWER_BUN}`,
-    programs: [...FEATURE_PROGRAMS, "zig"],
-    run: report => report.step("bun", () => runSpecsOnBun(NEWER_BUN, specsOf("verify", "features", "compat"))),
   },
   {
     name: "other-node",

@@ -15,7 +15,7 @@ const STAGE_SPECS = {
   models: ["spec/model/**", "spec/memory-order.spec.ts"],
   operations: ["spec/cluster/**/{combined-failures,drain-failures,operated-sort,restarts,shuffles}.spec.ts"],
   packaging: [
-    "spec/{bundle,bundled-tasks,package,prebuild}.spec.ts",
+    "spec/{bundle,bundled-tasks,first-run,package,prebuild}.spec.ts",
     "spec/deploy/containers.spec.ts",
     "spec/frameworks/**",
     "spec/libraries/**",

@@ -6,14 +6,6 @@ import { root } from "../paths.ts";
 
 /** The checksums of pinned versions in the npm registry. */
 const PINNED: Record<string, string> = {
-  "@oven/bun-linux-x64@1.5.0":
-    "sha512-D42dKQKqEJGGJ7ECSHkF8BV2M/nTP6ZJPr1p1ph3LHo79R4WPicLRDewd9O7yLRnExExNmr033YebWE8INHAPg==",
-  "@oven/bun-linux-aarch64@1.5.0":
-    "sha512-2wuCl4uzDRyEcce91YcO/znzgCJPHNQ4tWp8tA24hreFW0jVlOwochNZ4ikPQ7rLFuh13ZpnWj766m3JcrVYhQ==",
-  "@oven/bun-linux-x64-musl@1.4.5":
-    "sha512-10QoW/YfTgnURaGEaHpJCiXjLI2e5iTtfVDaA5JKcyUzaa1cq6cVUY9/Uq5XkYzvtRjHLRe9Oj/lTDIQcxy8HQ==",
-  "@oven/bun-linux-aarch64@1.4.5":
-    "sha512-4BXmsSKnjOrlGWqZV4x/oWa7AVoR+B6lCXddMzOAXBIm3t50eslg9wb66gmtW1AamEQ1l1CDvmmruysEhqOWMg==",
   "@deno/linux-x64-glibc@2.9.6":
     "sha512-3md4TKLCuzsLDmfOoC5KN7NAZaxSVkMgm64vg6foD00JBADCpYS2/5QqXfzgnP5ZQz3iLP9vBQJtEgc116OAoQ==",
   "@deno/linux-arm64-glibc@2.9.6":

@@ -92,7 +92,8 @@ export class Release {
       return { entry: join(directory, "plasmid.js"), library };
     }
     for (const [path, text] of Object.entries(this.readJson<Record<string, string>>("sources"))) {
-      writeFile(join(directory, path), text);
+      // The release runs with today's dependencies, and this one has a new name.
+      writeFile(join(directory, path), text.replaceAll('"prom-client"', '"@prometheus-io/client"'));
     }
     symlinkSync(join(root, "node_modules"), join(directory, "node_modules"));
     return { entry: join(directory, "src", "index.ts"), library };

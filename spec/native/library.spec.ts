@@ -17,7 +17,7 @@ test("the library comes from PLASMID_LIBRARY, else from the checkout, else from 
   const root = mkdtempSync(join(tmpdir(), "plasmid-library-"));
   try {
     expect(() => libraryPaths({}, root)).toThrow(PlatformError);
-    expect(() => libraryPaths({}, root)).toThrow("bun run build");
+    expect(() => libraryPaths({}, root)).toThrow("npm run build");
     const place = (...path: string[]) => {
       const file = join(root, ...path, "libplasmid.so");
       mkdirSync(join(file, ".."), { recursive: true });

@@ -106,8 +106,18 @@ test("a bun whose install script has not run is ignored", async () => {
   expect(await start("--version")).toMatchObject({ code: 0 });
   expect(await start("serve", "main")).toMatchObject({
     code: 1,
-    output: expect.stringContaining("install script must run"),
+    output: expect.stringContaining("npm install bun"),
   });
+});
+
+test("serve ignores a Bun that is too old", async () => {
+  using tools = temporaryFolder("tools");
+  writeFileSync(join(tools.path, "bun"), "#!/bin/sh\necho 1.4.5\n", { mode: 0o755 });
+  const { code, output } = await run([node, script, "serve"], {
+    ...options,
+    env: { ...options.env, PATH: tools.path },
+  });
+  expect([code, output]).toEqual([1, expect.stringContaining("npm install bun")]);
 });
 
 test("input above the memory limit ends the process with exit code 1", async () => {

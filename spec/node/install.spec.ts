@@ -10,7 +10,7 @@ import {
   utimesSync,
   writeFileSync,
 } from "node:fs";
-import { delimiter, dirname, join } from "node:path";
+import { dirname, join } from "node:path";
 import { tableFromArrays, tableFromIPC, tableToIPC } from "@uwdata/flechette";
 import manifest from "../../package.json" with { type: "json" };
 import { MEMORY_CORE, updateMemoryCore } from "../../scripts/build/memory-core.ts";
@@ -25,6 +25,7 @@ import { copySources, pack } from "../support/package.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { runExample } from "../support/sandbox.ts";
 import { examplesOf, snippetsOf, tour, withoutBun } from "../support/snippets.ts";
+import { environmentWithoutBun } from "../support/without-bun.ts";
 
 const TIMEOUT_MS = 240_000;
 const READ = "100000 8.5\n";
@@ -34,6 +35,7 @@ const bun = process.execPath;
 const folder = temporaryFolder("install");
 const project = join(folder.path, "project");
 const shared = new SharedDirectory(`plasmid-install-${process.pid}`);
+const userEnv = await environmentWithoutBun(node, folder.path);
 let runs = 0;
 
 /** Returns a function that runs programs as a user would, with new stores, and by default with nothing on the PATH. */
@@ -47,13 +49,9 @@ function shellIn(cwd: string, more: Record<string, string> = {}) {
   };
 }
 
-/** Runs a command with this machine's tools and registry, and with caches that keep test packages out of the user's. */
+/** Runs a command with this machine's tools and registry, the latest npm, no Bun, and caches of its own. */
 async function succeed(cwd: string, ...command: string[]): Promise<string> {
-  const env = {
-    PATH: `${dirname(node)}${delimiter}${process.env.PATH}`,
-    BUN_INSTALL_CACHE_DIR: join(folder.path, "bun-cache"),
-    npm_config_cache: join(folder.path, "npm-cache"),
-  };
+  const env = { ...userEnv, BUN_INSTALL_CACHE_DIR: join(folder.path, "bun-cache") };
   const { code, output } = await run(command, { cwd, env });
   if (code !== 0) throw new Error(`${command.join(" ")} failed:\n${output}`);
   return output;
@@ -67,11 +65,17 @@ function createProject(directory: string): string {
   return directory;
 }
 
-/** Returns the command at the end of a message, with the Bun of this test instead of one that npx downloads. */
+/** Returns the command at the end of a message. */
 function commandIn(message: string): string[] {
-  const script = /npx -y bun@[\d.]+ "([^"]+)"$/m.exec(message)?.[1];
-  if (script === undefined) throw new Error(`there is no command in: ${message}`);
-  return [bun, script];
+  const scripts = /: node "([^"]+)" "([^"]+)"$/m.exec(message)?.slice(1);
+  if (scripts === undefined) throw new Error(`there is no command in: ${message}`);
+  return ["node", ...scripts];
+}
+
+/** Returns the line of the install guide that starts with `start`, without its comment. */
+function adviceOf(start: string): string {
+  const lines = readFileSync(join(root, "docs/start/install.md"), "utf8").split("\n");
+  return lines.find(line => line.startsWith(start))!.replace(/ +#.*/, "");
 }
 
 const NPM_INSTALL = ["npm", "install", "--no-audit", "--no-fund", "--prefer-offline"];
@@ -110,8 +114,7 @@ describe("from a tarball that npm has installed", () => {
       // docs.spec.ts sends SIGTERM.
       await runExample(before, { project: shop, node, signal: "SIGINT" });
 
-      // As after `npm install bun`.
-      symlinkSync(bun, join(shop, "node_modules", ".bin", "bun"));
+      await succeed(shop, ...NPM_INSTALL, "--ignore-scripts", "bun");
       await runExample(
         { title: page, sections: tutorial!.sections.slice(before.sections.length) },
         { project: shop, node },
@@ -238,7 +241,9 @@ describe("from a tarball that npm has installed", () => {
       const shell = shellIn(project);
       await shell(node, "writer.ts");
       const message = await shell(node, "node_modules/.bin/plasmid", "serve");
-      expect(await succeed(project, ...commandIn(message))).toBe(`${join(project, "plasmid")}\n`);
+      const command = commandIn(message);
+      expect(command.join(" ").replaceAll(`${project}/`, "")).toBe(adviceOf("node node_modules/"));
+      expect(await succeed(project, ...command)).toEndWith(`${join(project, "plasmid")}\n`);
       expect(await shell("./plasmid", "ls", "shop")).toContain("prices");
       expect(readdirSync(join(project, "node_modules"))).not.toContain("@uwdata");
 
@@ -279,10 +284,11 @@ describe("from git", () => {
     "an install by npm names the command that builds its code, and then compiles its core",
     async () => {
       const installed = createProject(join(folder.path, "by npm"));
-      await succeed(installed, ...NPM_INSTALL, `git+file://${repository}`);
+      const install = adviceOf("npm install --allow-git").replace(/git\+https:\S+/, `git+file://${repository}`);
+      await succeed(installed, "sh", "-c", install);
       const message = await shellIn(installed)(node, "writer.ts");
       expect(message).toContain("ERR_PLASMID_PLATFORM");
-      expect(await shellIn(installed)(...commandIn(message))).toBe("");
+      await succeed(installed, ...commandIn(message));
       expect(await shellIn(installed)(node, "writer.ts")).toContain("apt-get install gcc");
 
       // spec/native/compile.spec.ts runs a real compiler, which takes half a minute.

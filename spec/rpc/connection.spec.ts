@@ -156,7 +156,7 @@ test("an upgrade that is pipelined after an unanswered request does not disturb 
   using echo = await startEcho("TCP");
   const socket = echo.dial();
   const result = exchange(socket, `GET /never HTTP/1.1\r\nhost: localhost\r\n\r\n${UPGRADE}`);
-  // Bun 1.4.5 queues it as an ordinary request. Later versions emit it at once, and the socket is closed.
+  // Node.js may queue it as an ordinary request. Bun emits it at once, and the socket is closed.
   await until(() => echo.running > 0 || result.isClosed);
   (await echo.connect()).close();
   expect(result.text).toBe("");

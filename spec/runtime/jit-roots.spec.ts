@@ -1,9 +1,8 @@
-// Canaries: if one fails, this Bun retains garbage differently. Review src/runtime/collector/jit-roots.ts and
+// Canaries: if one fails, this Bun retains garbage differently. Review src/runtime/collector/collector.ts and
 // src/gc/thread.ts.
 
-import { edenGC, numberOfDFGCompiles } from "bun:jsc";
+import { edenGC } from "bun:jsc";
 import { expect, test } from "bun:test";
-import { awaitCompiler, installCompiledCode } from "../../src/runtime/collector/jit-roots.ts";
 
 const countAlive = (refs: WeakRef<object>[]): number => refs.filter(ref => ref.deref() !== undefined).length;
 
@@ -27,28 +26,15 @@ async function countSurvivors(refs: WeakRef<object>[]): Promise<number> {
   return countAlive(refs);
 }
 
-test("before Bun 1.5, a pending compilation retains an argument until awaitCompiler installs it", async () => {
-  const isExpected = Bun.semver.order(Bun.version.split("-")[0]!, "1.5.0") < 0;
+test("a pending compilation retains no argument", async () => {
   let retained = 0;
-  // The retention depends on the compiler thread's timing, so a busy machine may need many attempts to show it.
-  for (let attempt = 0; attempt < (isExpected ? 1000 : 25) && retained <= 2; attempt++) {
-    const refs = heatFunction(10 + 4 * (attempt % 25));
-    if ((await countSurvivors(refs)) === 0) continue;
-    awaitCompiler();
-    if ((await countSurvivors(refs)) === 0) retained++;
+  for (let attempt = 0; attempt < 25; attempt++) {
+    const refs = heatFunction(10 + 4 * attempt);
+    if ((await countSurvivors(refs)) > 0 && (await countSurvivors(refs)) > 0) retained++;
   }
   // Tolerates chance survivors of the conservative stack scan.
-  expect(retained > 2).toBe(isExpected);
+  expect(retained).toBeLessThanOrEqual(2);
 }, 60_000);
-
-test("the loop of installCompiledCode is hot enough for the optimizing compiler", async () => {
-  const hot = installCompiledCode()!;
-  for (let i = 0; i < 100 && numberOfDFGCompiles(hot) === 0; i++) {
-    await Bun.sleep(20);
-    hot();
-  }
-  expect(numberOfDFGCompiles(hot)).toBeGreaterThan(0);
-});
 
 test("only Bun.gc frees the targets of WeakRefs that the current job has used", () => {
   const refs = Array.from({ length: 100 }, () => new WeakRef({}));

@@ -4,10 +4,7 @@ import { afterAll, expect, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { HOOKED_SPECIFIER, TRANSPILED_PRAGMA } from "../../src/runtime/modules/module-loader.ts";
-
-/** Bun 1.5 fixes two of these quirks. Their workarounds are harmless there, and can go with support for 1.4. */
-const isFixed = Bun.semver.order(Bun.version, "1.5.0") >= 0;
+import { TRANSPILED_PRAGMA } from "../../src/runtime/modules/module-loader.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "plasmid-loader-"));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -29,7 +26,7 @@ function load(contents: string): string | undefined {
   })[0];
 }
 
-test("onResolve hooks see only specifiers with an extension, before Bun 1.5", () => {
+test("onResolve hooks see specifiers with and without an extension", () => {
   const specifiers = ["./a.mjs", "./b", "./c.1"];
   const hook = "build.onResolve({ filter: /./ }, ({ path }) => void console.log(path))";
   const seen = run({
@@ -40,8 +37,7 @@ test("onResolve hooks see only specifiers with an extension, before Bun 1.5", ()
     "main.mjs": `${specifiers.map(specifier => `import "${specifier}";`).join("")} console.log("loaded");`,
   });
   expect(seen.at(-1)).toBe("loaded");
-  expect(specifiers.filter(specifier => seen.includes(specifier))).toEqual(isFixed ? specifiers : ["./a.mjs"]);
-  expect(specifiers.filter(specifier => HOOKED_SPECIFIER.test(specifier))).toEqual(["./a.mjs"]);
+  expect(specifiers.filter(specifier => seen.includes(specifier))).toEqual(specifiers);
 });
 
 test("source that starts with the pragma is not transpiled", () => {
@@ -50,9 +46,9 @@ test("source that starts with the pragma is not transpiled", () => {
   expect(load(JSON.stringify(`${TRANSPILED_PRAGMA}\n${source}`))).toBe("()   =>   1");
 });
 
-test("source is read as Latin-1 if it starts with the pragma, or (before Bun 1.5) is supplied as bytes", () => {
+test("source is read as Latin-1 only if it starts with the pragma", () => {
   const source = 'export default "é".length;';
   expect(load(JSON.stringify(source))).toBe("1");
   expect(load(JSON.stringify(`${TRANSPILED_PRAGMA}\n${source}`))).toBe("2");
-  expect(load(`Buffer.from(${JSON.stringify(source)})`)).toBe(isFixed ? "1" : "2");
+  expect(load(`Buffer.from(${JSON.stringify(source)})`)).toBe("1");
 });

@@ -34,9 +34,3 @@ test.each<[string, object]>([
   expect(isWrong({})).toBe(true);
   expect(isWrong(instance)).toBe(false);
 });
-
-test("Headers.getSetCookie ignores a wrong receiver only before Bun 1.5", () => {
-  const isWrong = wrongReceiverTest(Headers.prototype.getSetCookie);
-  expect(isWrong({})).toBe(Bun.semver.order(Bun.version.split("-")[0]!, "1.5.0") < 0);
-  expect(isWrong(new Headers())).toBe(false);
-});

@@ -39,12 +39,12 @@ function descriptorOf({ port, ownPort }: Endpoints): number {
   return Number(readdirSync("/proc/self/fd").find(isSocket));
 }
 
-test("a response's socket hides its file descriptor, except in a private field from Bun 1.5", () =>
+test("a response's socket hides its file descriptor, except in a private field", () =>
   withResponse(response => {
     const socket = response.socket as { fd?: number; _handle?: { fd?: number } };
     const fd = descriptorOf(plainEndpointsOf(response)!);
     expect(socket.fd).not.toBe(fd);
-    expect(socket._handle?.fd === fd).toBe(Bun.semver.order(Bun.version.split("-")[0]!, "1.5.0") >= 0);
+    expect(socket._handle?.fd).toBe(fd);
   }));
 
 test("a response's socket reports the endpoints of its connection", () =>

@@ -20,8 +20,8 @@ test("CI has the linters, the sanitizers, the stepper, the counts, Node.js and t
     /^lint: .*; stepper; core: ASan.*; core: TSan; core: release build; counts: release; counts: crowds; node; models; views; .*compat; features; browser; harness$/,
   );
   expect([...new Set(names.map(name => name.split(": ")[0]))]).toEqual(STAGES.map(({ name }) => name));
-  const commands = readFileSync(join(root, ".ci/run"), "utf8").match(/run verify.*/g);
-  expect(commands).toEqual(["run verify --install </dev/null", "run verify:full --install </dev/null"]);
+  const commands = readFileSync(join(root, ".ci/run"), "utf8").match(/(npm test|run verify).*/g);
+  expect(commands).toEqual(["npm test -- --install </dev/null", "run verify:full --install </dev/null"]);
 });
 
 test("CONTRIBUTING lists every stage once", () => {

@@ -5,7 +5,7 @@ import { actor, Pool, task } from "./package.ts";
 import type { Place } from "./waiting-tasks.ts";
 
 export const request = new AsyncLocalStorage<string>();
-// Bun 1.4 cannot define tests while a value is entered.
+// Only in workers, so that the tests themselves start without a value.
 if (process.env.PLASMID_TASK_WORKER !== undefined) request.enterWith("import");
 
 function exchange(): string {

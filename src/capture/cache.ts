@@ -120,14 +120,7 @@ export class FileLog {
 
 function blockOf(files: readonly LoggedFile[]): Buffer {
   const headers = files.map(
-    ({ path, stamp, attributed, relative, unhooked, text }): Header => [
-      path,
-      stamp,
-      attributed,
-      relative,
-      unhooked,
-      text?.length ?? -1,
-    ],
+    ({ path, stamp, attributed, relative, text }): Header => [path, stamp, attributed, relative, text?.length ?? -1],
   );
   const texts = files.map(({ text }) => text ?? new Uint8Array());
   const summed = Buffer.concat([Buffer.from(`${JSON.stringify(headers)}\n`), ...texts]);

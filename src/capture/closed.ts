@@ -53,16 +53,11 @@ function hasAmbiguousNames(directory: string): boolean {
 function shadowableDirectories(files: readonly LoggedFile[], filter: RegExp): Set<string> | null {
   const paths = new Set(files.map(({ path }) => path));
   const directories = new Set<string>();
-  for (const { path, relative, attributed, unhooked = [] } of files) {
+  for (const { path, relative, attributed } of files) {
     if (!relative) return null;
     const from = dirname(path);
     for (const specifier of attributed) if (filter.test(resolve(specifier, from) ?? path)) return null;
-    for (const specifier of [...relative, ...unhooked]) {
-      if (!specifier.startsWith(".")) {
-        // A non-relative import of an application file goes through a symlink, which can change unnoticed.
-        if (filter.test(resolve(specifier, from) ?? "")) return null;
-        continue;
-      }
+    for (const specifier of relative) {
       const named = join(from, specifier);
       // The specifier names the file exactly, so nothing can shadow it.
       if (paths.has(named)) continue;

@@ -1,4 +1,3 @@
-import { HOOKED_SPECIFIER } from "../runtime/modules/module-loader.ts";
 import { loaderOf } from "./start.ts";
 
 /** Matches imports that can't be listed statically: a computed specifier, or `require` passed around as a value. */
@@ -7,27 +6,18 @@ const COMPUTED = /\bimport\s*\((?!\s*"[^"\\]*"\s*[,)])|(?<!\btypeof )\b\w*[rR]eq
 /** Matches `require` calls, including those that Bun's import scan misses, such as `module.require("./a")`. */
 const REQUIRED = /[rR]equire\s*\(\s*"([^"\\]*)"/g;
 
-export interface Imports {
-  /** Relative specifiers that go through `onResolve` hooks; null if they can't all be determined statically. */
-  readonly relative: string[] | null;
-  /** Specifiers that bypass `onResolve` hooks. */
-  readonly unhooked: string[];
-}
-
-/** Returns the specifiers that a module imports. */
-export function importsOf(text: string, path: string): Imports {
+/** Returns the relative specifiers that a module imports; null if they can't all be determined statically. */
+export function relativeImportsOf(text: string, path: string): string[] | null {
   try {
     const loader = loaderOf(path) as "ts";
     // Transpile first, to remove comments and type-only imports.
     const code = new Bun.Transpiler({ loader, trimUnusedImports: loader.startsWith("ts") }).transformSync(text);
     const imported = new Bun.Transpiler({ loader: "js" }).scanImports(code).map(found => found.path);
     const required = [...code.matchAll(REQUIRED)].map(([, specifier]) => specifier!);
-    const all = [...new Set([...imported, ...required])].filter(specifier => !/^(?:node|bun):/.test(specifier));
-    const hooked = all.filter(specifier => specifier.startsWith(".") && HOOKED_SPECIFIER.test(specifier));
     // A macro can generate any code, so the imports of a module that may use one are unknown.
     const isOpen = COMPUTED.test(code) || /\bmacro\b/.test(text);
-    return { relative: isOpen ? null : hooked, unhooked: all.filter(specifier => !HOOKED_SPECIFIER.test(specifier)) };
+    return isOpen ? null : [...new Set([...imported, ...required])].filter(specifier => specifier.startsWith("."));
   } catch {
-    return { relative: null, unhooked: [] };
+    return null;
   }
 }

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { FileLog, type TransformCache } from "./cache.ts";
-import { bytesOf, CONSUMED, type LoadedFile, logName, type Rewritten, resolve, versionOf } from "./start.ts";
+import { CONSUMED, type LoadedFile, logName, type Rewritten, resolve, versionOf } from "./start.ts";
 
 /** An import that needs special handling: its file was rewritten, or it has attributes (`with { type }`). */
 export type Found = { readonly kind: "rewritten" | "attributed"; readonly path: string };
@@ -24,8 +24,6 @@ export class Sources {
   readonly #plain = new Set<string>();
   readonly #attributed = new Set<string>();
   readonly #texts = new Map<string, Uint8Array>();
-  /** Imports that bypass `onResolve` and are waiting to be inspected. */
-  readonly #unhooked: [specifier: string, importer: string][] = [];
 
   /** `filter` matches the paths that may be rewritten. `runtime` is the module that exports `capture`. */
   constructor(filter: RegExp, runtime: string, cache: TransformCache) {
@@ -53,13 +51,6 @@ export class Sources {
     return true;
   }
 
-  /** Returns the next new import that bypasses `onResolve`, if any. The caller passes it to `find`. */
-  nextUnhooked(): [specifier: string, importer: string] | undefined {
-    let next = this.#unhooked.pop();
-    while (next !== undefined && !this.isNew(...next)) next = this.#unhooked.pop();
-    return next;
-  }
-
   /** Returns how the loader must handle an import, or undefined if Bun can load it as usual. */
   find(specifier: string, importer: string): Found | undefined {
     // Skip relative imports inside packages: a package can reach application files only by absolute path.
@@ -84,7 +75,7 @@ export class Sources {
     this.#texts.set(path, CONSUMED);
     if (ready !== undefined && ready !== CONSUMED) return ready;
     const source = readFileSync(path);
-    return this.#rewritten(source, path).text ?? bytesOf(textOf(source));
+    return this.#rewritten(source, path).text ?? source;
   }
 
   #knownIn(directory: string): Set<string> {
@@ -95,13 +86,12 @@ export class Sources {
     return this.#texts.has(path) || this.#plain.has(path);
   }
 
-  #record(path: string, { text, attributed, unhooked = [] }: Rewritten): void {
+  #record(path: string, { text, attributed }: Rewritten): void {
     const name = path.lastIndexOf("/") + 1;
     this.#knownIn(path.slice(0, name)).add(`./${path.slice(name)}`);
     if (text === null) this.#plain.add(path);
     else this.#texts.set(path, text);
     for (const specifier of attributed) this.#attributed.add(`${path}\0${specifier}`);
-    for (const specifier of unhooked) this.#unhooked.push([specifier, path]);
   }
 
   /** Rewrites a file. Results are cached by content and base name, so a moved file is not rewritten again. */
@@ -112,21 +102,21 @@ export class Sources {
       .digest("hex");
     const entry = this.#cache.memoize(key, () => this.#entryOf(source, path));
     const end = entry.indexOf(10);
-    const [isRewritten, attributed, relative, unhooked] = JSON.parse(entry.toString("utf8", 0, end));
-    return { text: isRewritten ? entry.subarray(end + 1) : null, attributed, relative, unhooked };
+    const [isRewritten, attributed, relative] = JSON.parse(entry.toString("utf8", 0, end));
+    return { text: isRewritten ? entry.subarray(end + 1) : null, attributed, relative };
   }
 
   /** A cache entry is one JSON header line followed by the rewritten source. */
   #entryOf(source: Buffer, path: string): Buffer {
-    const { importsOf } = require("./imports.ts") as typeof import("./imports.ts");
+    const { relativeImportsOf } = require("./imports.ts") as typeof import("./imports.ts");
     const { markAsTranspiled } = require("./compiled.ts") as typeof import("./compiled.ts");
     const { attributedImports, rewrite } = require("./rewrite.ts") as typeof import("./rewrite.ts");
     const before = textOf(source);
     const after = rewrite(before, path, this.#runtime);
     const attributed = attributedImports(before);
-    const { relative, unhooked } = importsOf(after ?? before, path);
-    const text = bytesOf(after === null ? "" : (markAsTranspiled(after, path) ?? after));
-    return Buffer.concat([Buffer.from(`${JSON.stringify([after !== null, attributed, relative, unhooked])}\n`), text]);
+    const relative = relativeImportsOf(after ?? before, path);
+    const text = Buffer.from(after === null ? "" : (markAsTranspiled(after, path) ?? after));
+    return Buffer.concat([Buffer.from(`${JSON.stringify([after !== null, attributed, relative])}\n`), text]);
   }
 }
 

@@ -5,14 +5,12 @@ import type { BunPlugin, Loader, OnLoadResultSourceCode, PluginBuilder } from "b
 
 /** The result of rewriting a module. */
 export interface Rewritten {
-  /** The new source, encoded by `bytesOf`; null if the module is unchanged. */
+  /** The new source as UTF-8, which Bun loads much faster than a string; null if the module is unchanged. */
   readonly text: Uint8Array | null;
   /** The specifiers of imports with attributes, which load text or data, not modules. */
   readonly attributed: readonly string[];
   /** The relative specifiers that the module imports; null or undefined if they are not all known. */
   readonly relative?: readonly string[] | null | undefined;
-  /** Specifiers that bypass `onResolve` hooks, such as `./file` and package names. */
-  readonly unhooked?: readonly string[] | undefined;
 }
 
 /** An application file as it was loaded. */
@@ -33,7 +31,6 @@ export type Header = [
   stamp: Stamp,
   attributed: readonly string[],
   relative: readonly string[] | null | undefined,
-  unhooked: readonly string[] | undefined,
   bytes: number,
 ];
 
@@ -99,7 +96,7 @@ function setup(build: PluginBuilder, rest: LazyPreload): void {
       // If a module is loaded a second time, its file may have changed, so bypass the logged source.
       if (hooks !== undefined || file.text === CONSUMED) return allHooks().load(path);
       files.set(path, { ...file, text: CONSUMED });
-      return sourceOf(file.text!, path);
+      return { contents: file.text!, loader: loaderOf(path) };
     });
   }
   const closed = directory === undefined || log === undefined ? undefined : isClosed(directory, name, log, note);
@@ -220,10 +217,10 @@ function blockAt(log: Buffer, start: number): { sum: string; files: LoggedFile[]
   if (checksumOf(log.subarray(headersAt, end)) !== sum) return undefined;
   let at = log.indexOf(10, headersAt) + 1;
   const headers: Header[] = JSON.parse(log.toString("utf8", headersAt, at));
-  const files = headers.map(([path, stamp, attributed, relative, unhooked, bytes]) => {
+  const files = headers.map(([path, stamp, attributed, relative, bytes]) => {
     const text = bytes < 0 ? null : log.subarray(at, at + bytes);
     at += text?.length ?? 0;
-    return { path, stamp, attributed, relative, unhooked, text };
+    return { path, stamp, attributed, relative, text };
   });
   return { sum, files, end };
 }
@@ -358,19 +355,6 @@ function extensions(): string[] {
 
 export function escapeRegExp(path: string): string {
   return path.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
-}
-
-/** Encodes source as UTF-8. Non-ASCII source gets a byte order mark, so that `sourceOf` needn't scan it. */
-export function bytesOf(text: string): Buffer {
-  return Buffer.from(Buffer.byteLength(text) === text.length ? text : `\uFEFF${text}`);
-}
-
-/**
- * Converts the output of `bytesOf` for the loader. Bun loads bytes much faster than a string. However, Bun 1.4 reads
- * bytes as Latin-1, so non-ASCII source is passed as a string.
- */
-export function sourceOf(bytes: Uint8Array, path: string): OnLoadResultSourceCode {
-  return { contents: bytes[0] === 0xef ? new TextDecoder().decode(bytes) : bytes, loader: loaderOf(path) };
 }
 
 export function loaderOf(path: string): Loader {

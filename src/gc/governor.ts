@@ -277,7 +277,7 @@ export class Governor {
     // What a WeakRef has returned stays alive until the turn ends, and a loop of puts may never end its turn. Views are
     // read through WeakRefs, and so are the buffers of an in-process store.
     if (host !== undefined || (cause === "write" && GUARDS_IO)) releaseKeptObjects();
-    this.#last[generation] = collect(needsFull ? "full" : generation, cause);
+    this.#last[generation] = collect(needsFull ? "full" : generation);
     host?.releaseCollected();
     this.#resetViews();
     return true;

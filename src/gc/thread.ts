@@ -3,7 +3,6 @@
 import { checkChoice } from "../base/arguments.ts";
 import type { Segment } from "../native/segment.ts";
 import {
-  awaitCompiler,
   collectAll,
   collectYoung,
   heapSize,
@@ -65,9 +64,8 @@ export function isHeapSmall(): boolean {
 export const beforeCollecting = new Set<() => void>();
 
 /** Runs a collection that `decide` has allowed. */
-export function collect(generation: Generation, cause: Cause): Run {
+export function collect(generation: Generation): Run {
   for (const release of beforeCollecting) release();
-  if (cause === "last-resort") awaitCompiler();
   const begin = now();
   const usage = process.cpuUsage();
   if (generation === "young") collectYoung();
@@ -95,7 +93,7 @@ export function collectIfDue(generation: Generation, cause: Cause, facts?: Parti
   const mode = GC_MODES.findLast(each => modes.includes(each)) ?? defaultMode();
   const time = now();
   const isDue = decide(generation, { mode, cause, now: time, last: lastRuns, ...facts }) <= time;
-  if (isDue) collect(generation, cause);
+  if (isDue) collect(generation);
   return isDue;
 }
 

@@ -57,7 +57,7 @@ export function memoryCorePath(): string {
     `the core for in-process stores is missing: ${path} does not exist`,
     {},
     path.includes("node_modules")
-      ? "A package from a git URL lacks it. Install the package from npm, which has it: bun add plasmid-store. Or run bun run build:prebuilds and bun pm pack in a checkout, and install that tarball."
-      : "In a checkout, build it with PLASMID_BACKEND=memory bun run build.",
+      ? "A package from a git URL lacks it. Install the package from npm, which has it: npm install plasmid-store. Or run npm run build:prebuilds and npm pack in a checkout, and install that tarball."
+      : "In a checkout, build it with PLASMID_BACKEND=memory npm run build.",
   );
 }

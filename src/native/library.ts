@@ -42,7 +42,7 @@ export function libraryPaths(
   throw new PlatformError(
     `the built library for ${target} is missing: looked for ${[...built, local].join(" and ")}`,
     {},
-    "In a checkout, build it with bun run build, which needs cmake and a C compiler. Or set PLASMID_LIBRARY to its path.",
+    "In a checkout, build it with npm run build, which needs cmake and a C compiler. Or set PLASMID_LIBRARY to its path.",
   );
 }
 

@@ -3,7 +3,6 @@ import { describe, expect, test } from "bun:test";
 import { DecodeError, Decoder, decode, EncodeError, Encoder, encode } from "../../../src/codec/index.ts";
 import { USES_BEFORE_CONSTRUCTOR } from "../../../src/codec/jit/shape-code.ts";
 import { SIGHTINGS } from "../../../src/codec/shapes/shape-tree.ts";
-import { awaitCompiler } from "../../../src/runtime/collector/collector.ts";
 import { scaled } from "../../support/long.ts";
 import { samples } from "../samples.ts";
 
@@ -11,8 +10,6 @@ const MIB = 1 << 20;
 
 /** Returns the live bytes of the heap and of the process, and the number of live objects, after garbage collection. */
 function alive(): { heap: number; rss: number; objects: number } {
-  // A pending JIT compilation can keep a closure of the test alive, along with the message that it captures.
-  awaitCompiler();
   for (let i = 0; i < 3; i++) Bun.gc(true);
   const { heapSize, extraMemorySize, objectCount } = heapStats();
   return { heap: Math.max(heapSize, extraMemorySize), rss: process.memoryUsage.rss(), objects: objectCount };

@@ -77,7 +77,7 @@ type PairsClass<T> = { readonly name: string; readonly prototype: T; new (): T }
 function findPairs<T extends Pairs>(name: string) {
   const type = engineClass<PairsClass<T>>(name);
   const { forEach, has } = type.prototype;
-  const method = Reflect.get(type.prototype, INSPECT) ?? Reflect.get(type.prototype, "getSetCookie");
+  const method = Reflect.get(type.prototype, INSPECT);
   return { type, forEach, has, isWrongClass: wrongReceiverTest(method) };
 }
 

@@ -36,9 +36,6 @@ export function heapSize(): number {
   return process.getBuiltinModule("node:v8").getHeapStatistics().used_heap_size;
 }
 
-/** No-op, because V8's JIT compiler does not keep call arguments alive. */
-export function awaitCompiler(): void {}
-
 /** Longer than a busy machine takes to schedule a thread. */
 const SWEEP_TIMEOUT_MS = 20;
 

@@ -1,9 +1,7 @@
 /** The garbage collector. Only src/gc may force a collection. */
 import { edenGC, releaseWeakRefs } from "bun:jsc";
-import { installCompiledCode } from "./jit-roots.ts";
 
 export { heapSize } from "bun:jsc";
-export { awaitCompiler } from "./jit-roots.ts";
 
 /** Whether the collector waits longer when more shared memory is mapped, because it counts that as heap. */
 export const IS_DELAYED_BY_VIEWS: boolean = true;
@@ -18,7 +16,6 @@ export function collectYoung(): void {
 
 /** Returns after the deallocators of all unreachable buffers have run. */
 export function collectAll(): void {
-  installCompiledCode();
   Bun.gc(true);
 }
 

@@ -1,6 +1,6 @@
 /**
  * Lets a thread in the core write a response body directly to its socket. Bun's `node:http` does not expose the file
- * descriptor of a connection (Bun 1.5 has it only in the private `_handle`), so the core finds it by matching the
+ * descriptor of a connection (except in the private `_handle`), so the core finds it by matching the
  * connection's endpoints against each entry of /proc/self/fd (`pm_socket_find`).
  */
 
@@ -17,7 +17,6 @@ export interface Endpoints {
 /** Returns undefined unless the response is on an open TCP connection without TLS. */
 export function plainEndpointsOf({ socket }: ServerResponse): Endpoints | undefined {
   const { remoteAddress: host, remotePort: port, localPort: ownPort } = socket ?? {};
-  // For a plain socket, `encrypted` is false in Bun 1.4 and undefined in Bun 1.5.
   const isPlain = (socket as { encrypted?: boolean } | null)?.encrypted !== true;
   if (host === undefined || port === undefined || ownPort === undefined || !isPlain) return undefined;
   return { host, port, ownPort };

@@ -1,4 +1,5 @@
 // The repository has no bundle for Node.js, so a checkout or a git install builds it on first use.
+import { findBun } from "./find-bun.js";
 
 const SCRIPT = "scripts/node/bundle.ts";
 export const BUNDLE = "prebuilds/node/plasmid.cjs";
@@ -22,12 +23,10 @@ export function updateBundle(root) {
   }
 
   const { spawnSync } = process.getBuiltinModule("node:child_process");
-  const { status, error, stderr } = spawnSync("bun", [SCRIPT], { cwd: root, timeout: TIMEOUT_MS });
-  if (status === 0) return undefined;
+  const bun = findBun(root);
+  const result = bun && spawnSync(bun, [SCRIPT], { cwd: root, timeout: TIMEOUT_MS });
+  if (result?.status === 0) return undefined;
   const state = builtAt === undefined ? "is not built" : "is older than its sources";
-  const cause =
-    /** @type {NodeJS.ErrnoException} */ (error)?.code === "ENOENT"
-      ? ""
-      : ` Bun failed to build it:\n${error ?? stderr}\n`;
-  return `This copy of plasmid-store is from git, and its code for Node.js ${state}.${cause} Install the package from npm, or build that code with: npx -y bun@1.4.5 "${join(root, SCRIPT)}"`;
+  const cause = result ? ` Bun failed to build it:\n${result.error ?? result.stderr}\n` : "";
+  return `This copy of plasmid-store is from git, and its code for Node.js ${state}.${cause} Install the package from npm, or build that code with: node "${join(root, "scripts/with-bun.js")}" "${join(root, SCRIPT)}"`;
 }

@@ -1,21 +1,12 @@
 // Starts the command line on Node.js, and hands over to Bun what cannot run there. Old versions must be able to run this.
 import { createRequire } from "node:module";
+import { bunVersionOf, findBun } from "./find-bun.js";
 import { loadEntry, OLDEST_NODE } from "./load.js";
 
 const require = createRequire(import.meta.url);
-const { delimiter, dirname, join, resolve } = require("node:path");
+const { join } = require("node:path");
 const root = require("node:url").fileURLToPath(new URL("../../..", import.meta.url));
 const args = process.argv.slice(2);
-
-function findBun() {
-  const { existsSync, readFileSync, statSync } = require("node:fs");
-  // Without its install script, npm's bun is a short text that cannot be executed.
-  const isProgram = file => statSync(file).size > 65536 || readFileSync(file, "latin1").startsWith("#!");
-  const above = path => [join(path, "node_modules", ".bin"), ...(dirname(path) === path ? [] : above(dirname(path)))];
-  return [...(process.env.PATH ?? "").split(delimiter).filter(Boolean), ...above(root)]
-    .map(directory => resolve(directory, "bun"))
-    .find(file => existsSync(file) && statSync(file).isFile() && statSync(file).mode & 0o111 && isProgram(file));
-}
 
 function startBun(bun) {
   const line = [join(root, "src", "cli", "plasmid.js"), ...args];
@@ -33,7 +24,7 @@ const command = args.find((word, i) => !word.startsWith("-") && !/^--(store|dire
 const isServe = command === "serve" && process.platform === "linux" && ["x64", "arm64"].includes(process.arch);
 // Bun cannot load the dependencies from the archives of Yarn's Plug'n'Play.
 const isPnp = process.versions.pnp !== undefined;
-const bun = !isPnp && (isServe || Number.parseInt(process.versions.node, 10) < OLDEST_NODE) && findBun();
+const bun = !isPnp && (isServe || Number.parseInt(process.versions.node, 10) < OLDEST_NODE) && findBun(root);
 
 if (bun) {
   startBun(bun);
@@ -42,10 +33,9 @@ if (bun) {
   console.error(
     isPnp
       ? "plasmid serve runs on Bun, which does not support Yarn's Plug'n'Play. Set \"nodeLinker: node-modules\" in .yarnrc.yml."
-      : `plasmid serve needs Bun 1.4.5 or newer, which is neither on the PATH nor in node_modules.
+      : `plasmid serve needs Bun ${bunVersionOf(root)} or newer, which is neither on the PATH nor in node_modules.
 Install it with: npm install bun
-Its install script must run, which pnpm and --ignore-scripts prevent.
-Or build ./plasmid, a standalone binary that needs no runtime, with: npx -y bun@1.4.5 "${join(root, "scripts/release/executable.ts")}"`,
+Or build ./plasmid, a standalone binary that needs no runtime, with: node "${join(root, "scripts/with-bun.js")}" "${join(root, "scripts/release/executable.ts")}"`,
   );
 } else {
   try {

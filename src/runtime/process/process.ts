@@ -1,7 +1,9 @@
 /** Facts about this process, its clocks and its module loader. */
 
-/** Matches `engines` in package.json. FFI calls can crash in older versions. */
-export const OLDEST_BUN = "1.4.5";
+import { engines } from "../../../package.json" with { type: "json" };
+
+/** Older versions retain dead views, and misread the modules of the capture preload. */
+export const OLDEST_BUN: string = engines.bun.replace(">=", "");
 
 /** Why a runtime cannot do something, and what to do about it. */
 export interface Obstacle {
@@ -14,7 +16,7 @@ export function nativeCoreObstacle(version: string = Bun.version): Obstacle | un
   if (Bun.semver.order(version, OLDEST_BUN) >= 0) return undefined;
   return {
     what: `plasmid-store needs Bun ${OLDEST_BUN} or newer, but this is Bun ${version}`,
-    advice: "Update it with bun upgrade, or with npm install --global bun.",
+    advice: "Update it with bun upgrade, or with npm install --global --allow-scripts=bun --ignore-scripts=false bun.",
   };
 }
 

@@ -8,8 +8,6 @@ import { startSpareTimer } from "./spare-timer.ts";
 
 const { clearTimeout, performance, setImmediate, setTimeout } = globalThis;
 const readClock = performance.now;
-/** Whether fake timers were on at load. On Bun 1.5, the `setTimeout` above then looks fake even after they are off. */
-const wasLoadedStopped = isMarked(setTimeout);
 const isReal = !areClocksStopped() && [readClock, setTimeout, clearTimeout].every(isOriginal);
 const isImmediateReal = isOriginal(setImmediate);
 
@@ -55,7 +53,7 @@ export const realClock: Clock = {
 export function areTimersReplaced(): boolean {
   const current = globalThis.setTimeout;
   // This runs on every cache hit, so the common case reads the global only once.
-  return isReal ? current !== setTimeout || isMarked(current) : isMarked(current) || !isOriginal(current);
+  return isReal ? current !== setTimeout : areClocksStopped() || !isOriginal(current);
 }
 
 /** Builds a `Timeout` from its two operations. */
@@ -93,15 +91,10 @@ function startWaiter(work: () => void, ms: number): Timeout {
 
 /**
  * Whether bun:test's `jest.useFakeTimers()` is on, which stops even clocks and timers that were captured earlier. Bun
- * 1.4 marks the original `setTimeout` as fake, while Bun 1.5 replaces the global with a marked function.
+ * then replaces the global `setTimeout` with a function that has `clock: true`.
  */
 export function areClocksStopped(): boolean {
-  return isMarked(globalThis.setTimeout) || (isMarked(setTimeout) && !wasLoadedStopped);
-}
-
-/** Whether `timer` is a `setTimeout` that bun:test has faked, which it marks with `clock: true`. */
-function isMarked(timer: unknown): boolean {
-  return (timer as { clock?: unknown } | undefined)?.clock === true;
+  return (globalThis.setTimeout as { clock?: unknown } | undefined)?.clock === true;
 }
 
 /** Wraps the millisecond clock `read` so that it keeps running while fake timers have stopped it. */

@@ -1,4 +1,4 @@
-import type { Registry } from "prom-client";
+import type { Registry } from "@prometheus-io/client";
 import { race } from "../../base/async/race.ts";
 import type { LineageStats } from "../../cluster/lineage/lineage.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
@@ -38,7 +38,7 @@ const STORE_METRICS: readonly [stat: keyof StoreStats, name: string, help: strin
 ];
 
 /** Loaded on first use, because it would account for a seventh of the server's startup time. */
-const promClient = () => require("prom-client") as typeof import("prom-client");
+const promClient = () => require("@prometheus-io/client") as typeof import("@prometheus-io/client");
 
 /** Registers one value, or series with the same labels. A name ending in `_total` is a counter, any other a gauge. */
 function register(registry: Registry, name: string, help: string, value: number | readonly Series[]): void {
