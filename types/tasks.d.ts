@@ -49,6 +49,19 @@ export declare class Actor<C extends ActorType> {
    */
   create(...[options]: CreateParameters<ConstructorParameters<C>>): Promise<ActorProxy<InstanceType<C>>>;
   /**
+   * Starts `size` actors behind one handle. Each call goes to an actor that is free, so calls may finish in any order. The
+   * group works while any of its actors lives. If one fails to start, all are stopped.
+   *
+   * @throws (rejects) the errors of `create`; InvalidArgumentError if the pool has too few resources for all actors.
+   * @example
+   * ```ts
+   * await using counters = await Counter.createGroup({ size: 2, restarts: 3 });
+   * await counters.add(1); // on one of them
+   * await Promise.all([...counters].map(counter => counter.add(1))); // on each
+   * ```
+   */
+  createGroup(options: GroupOptions<ConstructorParameters<C>>): Promise<ActorGroup<InstanceType<C>>>;
+  /**
    * Returns the actor with this name, and creates it if there is none. Of any number of concurrent callers on a pool,
    * server or cluster, exactly one creates it, and only that caller's options apply. Set `detached` if the actor must
    * outlive that caller.
@@ -104,6 +117,23 @@ export interface ActorDefinitionOptions<A extends unknown[] = never[], T extends
 export declare class ActorDiedError extends CallError {
   readonly code: "ERR_PLASMID_ACTOR_DIED";
   constructor(what: string, place: TaskPlace, cause?: unknown);
+}
+
+/**
+ * A handle to a group of actors, which works like that of one actor. Iterating over it yields its actors, and disposing of
+ * it stops them all.
+ */
+export type ActorGroup<T> = ActorProxy<T> & Iterable<ActorProxy<T>>;
+
+/** Options for creating a group. Those of `ActorOptions` apply to each of its actors. */
+export interface ActorGroupOptions<A extends unknown[] = unknown[]> extends Omit<ActorOptions<A>, "name" | "detached"> {
+  /** The number of actors, from 1 to 1,000. No default. */
+  size: number;
+  /**
+   * The methods are safe to run twice, so a call whose actor dies runs again on another one, at most twice. Default:
+   * false, and such a call fails with ActorDiedError.
+   */
+  idempotent?: boolean;
 }
 
 /** The status of a live actor. */
@@ -970,6 +1000,13 @@ type CreateParameters<A extends unknown[]> = [] extends A
         args: Submitted<A>;
       },
     ];
+
+type GroupOptions<A extends unknown[]> = ActorGroupOptions<Submitted<A>> &
+  ([] extends A
+    ? unknown
+    : {
+        args: Submitted<A>;
+      });
 
 /**
  * `Yes` if a member of `T` is a `Kind`, and `No` otherwise. A conditional type would accept no value while `T` is a type

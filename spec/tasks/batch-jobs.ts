@@ -1,6 +1,7 @@
 /** The tasks and actors of the specs for `mapIterable` and groups. */
-import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { ActorGroup } from "../../src/tasks/index.ts";
 import { actor, task, taskContext } from "./package.ts";
 
 /** What a call does before it returns `value`. */
@@ -48,11 +49,11 @@ export const lastByte = task(import.meta, "lastByte", (bytes: Uint8Array) => byt
 export const unencodable = task(import.meta, "unencodable", (is: boolean): unknown => (is ? new WeakMap() : 0));
 
 export class Scorer {
-  /** Logs each start, and waits for as long as `log.hold` exists. The start with the number `failing` throws. */
-  static async load(log?: string, failing?: number): Promise<Scorer> {
+  /** Logs each start, and waits for as long as `log.hold` exists. With `failsOnce`, the first start throws. */
+  static async load(log?: string, failsOnce?: boolean): Promise<Scorer> {
     if (log === undefined) return new Scorer();
     appendFileSync(log, `${process.pid}\n`);
-    if (linesIn(log).length === failing) throw new RangeError("no weights");
+    if (failsOnce && linesIn(log)[0] === String(process.pid)) throw new RangeError("no weights");
     while (existsSync(`${log}.hold`)) await sleep(5);
     return new Scorer();
   }
@@ -67,9 +68,13 @@ export class Scorer {
     return { pid: process.pid, node, gpus: resources.gpu };
   }
 
-  touch(file: string): void {
-    writeFileSync(file, "");
+  *upTo(count: number): Generator<number> {
+    for (let i = 0; i < count; i++) yield i;
   }
 }
+
+export const useGroup = task(import.meta, "useGroup", (group: ActorGroup<Scorer>) =>
+  Promise.all([group, ...group].map((one, value) => one.step({ value }))),
+);
 
 export const Model = actor(import.meta, "Model", Scorer, { create: Scorer.load });

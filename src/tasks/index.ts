@@ -8,6 +8,7 @@ export { inspectSerializability } from "../codec/index.ts";
 export {
   Actor,
   type ActorDefinitionOptions,
+  type ActorGroupOptions,
   type ActorOptions,
   type ActorPoolOptions,
   type ActorType,
@@ -15,7 +16,13 @@ export {
   sentActor,
 } from "./client/actor.ts";
 export type { ActorCallOptions } from "./client/actor-call.ts";
-export { type ActorCalls, type ActorProxy, actorProxy, type BoundActor } from "./client/actor-proxy.ts";
+export {
+  type ActorCalls,
+  type ActorGroup,
+  type ActorProxy,
+  actorProxy,
+  type BoundActor,
+} from "./client/actor-proxy.ts";
 export { PoolClient } from "./client/client.ts";
 export { type TaskContext, taskContext } from "./client/context.ts";
 export type { MapIterableOptions, MapOptions } from "./client/map.ts";

@@ -174,6 +174,9 @@ export const DEFERRED_CALL_POLL_MS = 100;
 /** The window of calls sent ahead to a remote actor grows while replies arrive within this time, and halves if not. */
 export const ACTOR_WINDOW_MS = 50;
 
+/** A group sends an actor more calls in advance while they finish within this time, and takes them back after twice that. */
+export const GROUP_AHEAD_MS = 5;
+
 /** Delay before `getOrCreate` retries the lookup of an actor that another caller is creating. */
 export const ACTOR_LOOKUP_BACKOFF_MS = { initial: 2, max: 100 };
 

@@ -3,7 +3,7 @@ import { ignore } from "../../rpc/dispatch.ts";
 import { gateOf, nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ActorExit, ActorHost } from "../../tasks/host/actor-host.ts";
-import { freeArguments } from "../../tasks/protocol/arguments.ts";
+import { freeArguments, isPending } from "../../tasks/protocol/arguments.ts";
 import { failureOf, rejectResults } from "../../tasks/protocol/failure.ts";
 import type { ActorPlan, ActorStatus } from "../../tasks/protocol/messages.ts";
 import { type ActorJob, resultsOf } from "../../tasks/protocol/task-call.ts";
@@ -123,8 +123,15 @@ export class GuestActor implements ActorJob {
         host.release(ref);
       }
     };
+    const takeBack = (mayHaveStarted: boolean) => {
+      const isSpent = resultsOf({ result, first }).some(ref => !isPending(store, ref));
+      if (isSpent || (mayHaveStarted && !sent.loan!.isRetryable)) return false;
+      onEnd(true);
+      this.#report({ returned: { number, mayHaveStarted } });
+      return true;
+    };
     this.#results.set(number, result);
-    actor.call({ method, args, result, first, caller, needs, onEnd });
+    actor.call({ method, args, result, first, caller, needs, onEnd, loan: sent.loan && { ...sent.loan, takeBack } });
   }
 
   async #onExit(exit: ActorExit): Promise<void> {

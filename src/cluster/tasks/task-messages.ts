@@ -80,6 +80,8 @@ const isSentMethodCall = is.object({
   list: is.optional(isBytes),
   result: isRefWords,
   first: is.optional(isRefWords),
+  /** Set for a group's call. See `Loan`. */
+  loan: is.optional(is.object({ isRetryable: is.boolean })),
   needs: isStrings,
 });
 
@@ -93,13 +95,14 @@ const isSentCommand = is.object({
 
 /**
  * Either a `status`, or the number of a call that has ended: with its `results`, or with an `error` if it never ran.
- * Before that, a generator is reported as `yielded`, with its first cell.
+ * Before that, a generator is reported as `yielded`, with its first cell. A group's call may be `returned` instead.
  */
 export type ActorReport = is.Shape<typeof isActorReport>;
 const isActorReport = is.object({
   status: is.optional<ActorStatus>(isActorStatus),
   yielded: is.optional(is.count),
   called: is.optional(is.count),
+  returned: is.optional(is.object({ number: is.count, mayHaveStarted: is.boolean })),
   error: is.optional(is.string),
 });
 

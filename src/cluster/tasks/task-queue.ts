@@ -277,7 +277,7 @@ export class TaskQueue implements ClusterQueue {
   #onReport(
     { call: { actor } }: Job,
     node: string,
-    { status, yielded, called, error }: ActorReport,
+    { status, yielded, called, returned, error }: ActorReport,
     sent?: SentResults,
   ): void {
     const { host, store, peers } = this.#deps;
@@ -285,6 +285,7 @@ export class TaskQueue implements ClusterQueue {
     const streaming = yielded === undefined ? undefined : actor?.callOf?.(yielded);
     if (streaming?.first !== undefined && sent !== undefined)
       this.#store(streaming.method, [streaming.first], node, sent);
+    if (returned !== undefined) actor?.onReturned?.(returned.number, returned.mayHaveStarted);
     if (called === undefined) return;
     actor?.onCalled?.(called, call => {
       const { method: task, result } = call;
@@ -382,12 +383,13 @@ export class TaskQueue implements ClusterQueue {
 
   #sentCommand(command: ActorCommand): SentCommand {
     if (!("call" in command)) return command;
-    const { method, caller, args, result, first, needs = [] } = command.request;
+    const { method, caller, args, result, first, loan, needs = [] } = command.request;
     const refs = {
       args: String(args),
       result: wordsOf(result),
       first: first && wordsOf(first),
       needs: needs.map(String),
+      loan: loan && { isRetryable: loan.isRetryable },
     };
     const list = readInline(this.#deps.store, args);
     return { call: { number: command.call, method, caller: String(caller), list, ...refs } };

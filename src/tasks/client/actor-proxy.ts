@@ -54,6 +54,12 @@ export type ActorProxy<T> = BoundActor<T> &
   AsyncDisposable &
   ("with" extends Methods<T> ? unknown : { with(options: ActorCallOptions): BoundActor<T> });
 
+/**
+ * A handle to a group of actors, which works like that of one actor. Iterating over it yields its actors, and disposing of
+ * it stops them all.
+ */
+export type ActorGroup<T> = ActorProxy<T> & Iterable<ActorProxy<T>>;
+
 const poolOf = ({ store, token }: ActorId) => findPool(store, token) as PoolClient;
 
 const addressOf = ({ number, node }: ActorId): ActorAddress => ({ number, ...(node !== undefined && { node }) });
@@ -75,7 +81,10 @@ class Reference {
 
   // A detached actor outlives the connection that found it, and a later connection can still stop it.
   [Symbol.asyncDispose] = () =>
-    (this.#pool.store.closed ? poolOf(this.#actor) : this.#pool).disposeActor(addressOf(this.#actor));
+    (this.#pool.store.closed ? poolOf(this.#actor) : this.#pool).disposeActor(
+      addressOf(this.#actor),
+      this.#actor.actors,
+    );
 }
 
 // Throws a helpful error, instead of "not iterable", when `for await` is used on an actor method's result.
@@ -158,6 +167,17 @@ export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimit
     get: (_, name) => (typeof name === "string" ? bound(methodOf(name, refMethod), name) : undefined),
   });
   const reference = new Reference(actor, pool);
+  if (actor.actors !== undefined) {
+    const { actors, concurrency, ...common } = actor;
+    const proxyOf = (number: number) =>
+      createProxy({ ...common, number, concurrency: concurrency! / actors.length }, pool, limits, creator);
+    let proxies: object[] | undefined;
+    const iterate = () => {
+      proxies ??= actors.map(proxyOf);
+      return proxies.values();
+    };
+    Object.defineProperty(reference, Symbol.iterator, { value: iterate });
+  }
   if (actor.token !== undefined) {
     if (proxyCounts.created++ === 0) inEmptyContext(() => watchProxies(proxyCounts));
     proxyCounts.live++;

@@ -1,5 +1,5 @@
 import { basename } from "node:path";
-import { checkOptions, checkString, isCallback, showValue, wrongType } from "../../base/arguments.ts";
+import { checkInteger, checkOptions, checkString, isCallback, showValue, wrongType } from "../../base/arguments.ts";
 import { backoffDelay } from "../../base/async/backoff.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
@@ -18,11 +18,17 @@ import {
   withoutFingerprints,
 } from "../protocol/definitions.ts";
 import { ActorNameTakenError, ActorNotFoundError } from "../protocol/errors.ts";
-import type { ActorDetails, ActorId, ActorInfo, FoundActor } from "../protocol/messages.ts";
+import {
+  type ActorDetails,
+  type ActorId,
+  type ActorInfo,
+  type FoundActor,
+  MAX_GROUP_SIZE,
+} from "../protocol/messages.ts";
 import type { ActorPlacement } from "../protocol/task-call.ts";
 import { ACTOR_LOOKUP_BACKOFF_MS, ACTOR_NAME_TIMEOUT_MS } from "../timeouts.ts";
 import { generatorsOf } from "./actor-members.ts";
-import { type ActorProxy, createProxy } from "./actor-proxy.ts";
+import { type ActorGroup, type ActorProxy, createProxy } from "./actor-proxy.ts";
 import type { PoolClient } from "./client.ts";
 import { currentCaller } from "./context.ts";
 import { currentPool } from "./current.ts";
@@ -73,17 +79,32 @@ export interface ActorOptions<A extends unknown[] = unknown[]> extends ActorPool
   near?: ObjectRef;
 }
 
-const ACTOR_OPTIONS = {
+/** Options for creating a group. Those of `ActorOptions` apply to each of its actors. */
+export interface ActorGroupOptions<A extends unknown[] = unknown[]> extends Omit<ActorOptions<A>, "name" | "detached"> {
+  /** The number of actors, from 1 to 1,000. No default. */
+  size: number;
+  /**
+   * The methods are safe to run twice, so a call whose actor dies runs again on another one, at most twice. Default:
+   * false, and such a call fails with ActorDiedError.
+   */
+  idempotent?: boolean;
+}
+
+const SHARED_OPTIONS = {
   args: 1,
-  name: 1,
   restarts: 1,
   concurrency: 1,
-  detached: "boolean",
   cpus: 1,
   resources: 1,
   near: 1,
   pool: 1,
 } as const;
+const ACTOR_OPTIONS = { ...SHARED_OPTIONS, name: 1, detached: "boolean" } as const;
+const GROUP_OPTION_NAMES = new OptionNames<ActorGroupOptions>(
+  "createGroup",
+  { ...SHARED_OPTIONS, size: 1, idempotent: "boolean" },
+  { name: "A group has no name: pass its handle to the tasks that need it." },
+);
 const CREATE_OPTION_NAMES = new OptionNames<ActorOptions>("create", ACTOR_OPTIONS);
 const GET_OR_CREATE_OPTION_NAMES = new OptionNames<ActorOptions>("getOrCreate", ACTOR_OPTIONS);
 const DEFINITION_OPTION_NAMES = new OptionNames<ActorDefinitionOptions>("actor", { create: 1 });
@@ -99,6 +120,9 @@ type CreateParameters<A extends unknown[]> = [] extends A
 type NamedOptions<A extends unknown[]> = ActorOptions<Submitted<A>> & { name: string } & ([] extends A
     ? unknown
     : { args: Submitted<A> });
+
+type GroupOptions<A extends unknown[]> = ActorGroupOptions<Submitted<A>> &
+  ([] extends A ? unknown : { args: Submitted<A> });
 
 function poolOf(options: ActorPoolOptions | undefined): PoolClient {
   const pool = (options?.pool ?? currentPool()) as PoolClient;
@@ -184,6 +208,25 @@ export class Actor<C extends ActorType> {
     checkOptions(options, "{ args: [first, second] }", CREATE_OPTION_NAMES);
     checkArgs(options);
     return await this.#create(poolOf(options), options);
+  }
+
+  /**
+   * Starts `size` actors behind one handle. Each call goes to an actor that is free, so calls may finish in any order. The
+   * group works while any of its actors lives. If one fails to start, all are stopped.
+   *
+   * @throws (rejects) the errors of `create`; InvalidArgumentError if the pool has too few resources for all actors.
+   * @example
+   * ```ts
+   * await using counters = await Counter.createGroup({ size: 2, restarts: 3 });
+   * await counters.add(1); // on one of them
+   * await Promise.all([...counters].map(counter => counter.add(1))); // on each
+   * ```
+   */
+  async createGroup(options: GroupOptions<ConstructorParameters<C>>): Promise<ActorGroup<InstanceType<C>>> {
+    checkOptions(options, "{ size: 4 }", GROUP_OPTION_NAMES);
+    checkInteger(options?.size, "size", 1, MAX_GROUP_SIZE);
+    checkArgs(options);
+    return (await this.#create(poolOf(options), options)) as ActorGroup<InstanceType<C>>;
   }
 
   /**

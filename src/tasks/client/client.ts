@@ -410,12 +410,17 @@ export abstract class PoolClient implements TaskPool {
   }
 
   /** @internal Stops an actor once its calls have finished. @throws (rejects) UnfinishedCallsError, TaskError */
-  async disposeActor(actor: ActorAddress): Promise<void> {
+  async disposeActor(actor: ActorAddress, members: readonly number[] = []): Promise<void> {
     const deadline = now() + timeouts.closeMs;
-    this.abandonment(keyOf(actor))?.();
-    using _ = this.streams.cancelUnread(keyOf(actor), this);
-    const flushed = this.sender.flush(actor, deadline);
-    const unsent = flushed === undefined ? 0 : await flushed;
+    // The calls of a group's own actors end with it too.
+    const all = [actor, ...members.map(number => ({ ...actor, number }))];
+    using readers = new DisposableStack();
+    for (const key of all.map(keyOf)) {
+      this.abandonment(key)?.();
+      readers.use(this.streams.cancelUnread(key, this));
+    }
+    const flushed = all.flatMap(one => this.sender.flush(one, deadline) ?? []);
+    const unsent = flushed.length === 0 ? 0 : (await Promise.all(flushed)).reduce((sum, count) => sum + count);
     const count = unsent + (await this.ask("endActor", { actor, waitMs: Math.max(0, Math.ceil(deadline - now())) }));
     if (count === 0) return;
     const what = `an actor of the pool "${this.store.name}" was disposed of, and waited ${timeouts.closeMs} ms in vain`;

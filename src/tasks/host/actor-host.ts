@@ -12,7 +12,14 @@ import { workerVersionError } from "../process/worker-version.ts";
 import { errorIn, freeArguments, isPending } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { ActorDiedError, TaskCancelledError, TaskError, WorkerDiedError } from "../protocol/errors.ts";
-import { type ErrorText, errorTextOf, Failure, failureOf, requestedErrors } from "../protocol/failure.ts";
+import {
+  type ErrorText,
+  errorTextOf,
+  Failure,
+  failureOf,
+  rejectResults,
+  requestedErrors,
+} from "../protocol/failure.ts";
 import {
   type ActorDetails,
   type ActorInfo,
@@ -24,7 +31,14 @@ import {
   type FromClient,
   wordsOf,
 } from "../protocol/messages.ts";
-import type { ActorCommand, ActorJob, ActorPlacement, MethodCall, TaskCall } from "../protocol/task-call.ts";
+import {
+  type ActorCommand,
+  type ActorJob,
+  type ActorPlacement,
+  type MethodCall,
+  resultsOf,
+  type TaskCall,
+} from "../protocol/task-call.ts";
 import type { Scheduler } from "../scheduler/scheduler.ts";
 import { ActorState } from "../state-machine/actor.ts";
 import { isFinal, type Job } from "../state-machine/job.ts";
@@ -37,6 +51,8 @@ import type { Client } from "./clients.ts";
 export interface ActorSettings extends ActorSource, ActorPlan {
   /** The constructor's stored argument list. */
   readonly args: ObjectRef;
+  /** Set for an actor of a group. The others need `args` too, so it does not free them. */
+  readonly sharesArgs?: boolean;
   /** Set if the actor is placed like a task, by a job that then holds its slots and resources. */
   readonly placement?: ActorPlacement | undefined;
   /** Set if the actor runs here for another node, which owns `job` and is notified of each start. */
@@ -75,6 +91,12 @@ export interface ActorExit {
   readonly isRequested?: boolean;
 }
 
+export const DISPOSED: ActorExit = {
+  why: "it was disposed, its creator exited, or its pool closed",
+  mayRestart: false,
+  isRequested: true,
+};
+
 /** Details of a stopped actor, for the errors of later calls. */
 export interface EndedActor extends Omit<ActorExit, "mayRestart"> {
   readonly type: string;
@@ -101,6 +123,8 @@ export class ActorHost {
   readonly queue: ActorQueue;
   /** Called when the actor has died and will not be restarted, or its job has been cancelled. */
   onEnd: (graceMs?: number) => void = () => undefined;
+  /** Called when the actor has started, or has ended the call `finished`. */
+  onChange: (finished?: MethodCall) => void = ignore;
   /** Set once it takes no more calls. */
   hasExited = false;
   /** Resolves when the constructor has first returned. @throws (rejects) TaskError, ActorDiedError */
@@ -131,6 +155,8 @@ export class ActorHost {
   #deaths = 0;
   #isRunning = false;
   #isPaused = false;
+  /** Its instance on another node has returned a call, and so is restarting or leaving. */
+  #hasReturnedCall = false;
   #isStopping = false;
   /** Whether the actor's creator has exited. Pending calls then don't keep it alive, as they may never finish. */
   isAbandoned = false;
@@ -148,7 +174,10 @@ export class ActorHost {
     this.#state = new ActorState(settings, settings.usedRestarts);
     this.queue = new ActorQueue(services.store, settings.type, this.#state, {
       send: calls => this.#send(calls),
-      onFinished: call => services.onFinished(call),
+      onFinished: call => {
+        services.onFinished(call);
+        this.onChange(call);
+      },
       cancelTask: (store, result) => {
         // Don't cancel the subtask twice, which would cut its grace period short.
         if (!services.scheduler.producerOf(result)?.isEnforced) services.scheduler.cancel(store, result, true);
@@ -164,6 +193,15 @@ export class ActorHost {
 
   get isStarting(): boolean {
     return this.traits === undefined;
+  }
+
+  /** Whether an instance takes calls now. */
+  get isAvailable(): boolean {
+    return this.#isRunning && this.#state.target !== undefined && !this.#hasReturnedCall;
+  }
+
+  get isLocal(): boolean {
+    return this.#process !== undefined;
   }
 
   /** Whether its calls run, or will run, in this thread. */
@@ -206,8 +244,7 @@ export class ActorHost {
   get exitReason(): ActorExit {
     const { guest } = this.settings;
     if (this.#exit !== undefined) return this.#exit;
-    if (guest === undefined || guest.isEvicted())
-      return { why: "it was disposed, its creator exited, or its pool closed", mayRestart: false, isRequested: true };
+    if (guest === undefined || guest.isEvicted()) return DISPOSED;
     return { why: `node ${this.#services.workers.open.node} was drained or stopped`, mayRestart: true };
   }
 
@@ -226,7 +263,7 @@ export class ActorHost {
   }
 
   call(request: MethodCall): void {
-    this.queue.add(request, !this.isInline);
+    if (this.isAvailable || !request.loan?.takeBack(false)) this.queue.add(request, !this.isInline);
   }
 
   /** Cancels the call with this result, whether or not it has started. Returns false if there is no such call. */
@@ -311,7 +348,7 @@ export class ActorHost {
     const error = new ActorDiedError(data.message, data);
     if (data.isRequested) requestedErrors.add(error);
     this.#constructed.reject(error);
-    if (guest === undefined) freeArguments(store, args);
+    if (guest === undefined && !this.settings.sharesArgs) freeArguments(store, args);
   }
 
   async #drain(timeoutMs: number): Promise<void> {
@@ -401,12 +438,14 @@ export class ActorHost {
     this.#isRunning = true;
     this.traits = traits;
     this.#hasWarned = false;
+    this.#hasReturnedCall = false;
     const { hasWith, members } = traits;
     this.settings.guest?.onStatus({ pid: this.#pid, restarts: this.#state.restarts, hasWith, members });
     this.#constructed.resolve();
     if (this.#isPaused || this.#process?.child.hasEnded) return;
     this.#state.open(target, now());
     this.queue.flush();
+    this.onChange();
   }
 
   #log(event: string, details?: object): void {
@@ -455,7 +494,10 @@ export class ActorHost {
     const event = hasFailedToStart ? "failed to start" : how === "left" && exit.mayRestart ? "left its node" : "died";
     if (!this.#isStopping) this.#noteLoss(`actor ${event}`, exit.why, willRestart);
     for (const call of this.#state.close(how)) this.#fail(call, this.#isStopping ? this.exitReason : exit);
-    for (const call of this.#state.calls.values()) if (call.isCancelled) this.queue.drop(call);
+    for (const call of this.#state.calls.values()) {
+      if (call.isCancelled) this.queue.drop(call);
+      else this.queue.giveBack(call, false);
+    }
     // An actor that is leaving its node restarts on the next one.
     if (this.#isStopping || (this.#isPaused && willRestart)) return;
     if (!willRestart) {
@@ -473,7 +515,8 @@ export class ActorHost {
     this.settings.guest?.onStatus({ pid: 0, restarts: this.#state.restarts });
   }
 
-  #fail(call: Call, exit: ActorExit): void {
+  #fail(call: Call, exit: ActorExit, mayHaveStarted = true): void {
+    if (this.queue.giveBack(call, mayHaveStarted)) return;
     const ended = { ...exit, pid: this.#pid, node: this.#node };
     const failure = actorGone(`${this.settings.type}.${call.request.method}`, ended);
     if (!exit.isRequested) this.#record(failure.data.task, errorTextOf(failure));
@@ -486,12 +529,14 @@ export class ActorHost {
       return;
     }
     this.#process.child.send({
-      call: calls.map(({ number, request: { method, args, result, first } }) => ({
+      call: calls.map(({ number, request: { method, args, result, first, loan } }) => ({
         job: number,
         method,
         args: wordsOf(args),
         result: wordsOf(result),
         first: first && wordsOf(first),
+        ticket: loan?.ticket && wordsOf(loan.ticket),
+        isRetryable: loan?.isRetryable || undefined,
       })),
     });
   }
@@ -521,6 +566,12 @@ export class ActorHost {
       },
       onUnsent: number => this.#state.markUnsent(number),
       callOf: number => this.#state.calls.get(number)?.request,
+      onReturned: (number, mayHaveStarted) => {
+        const call = this.#state.calls.get(number);
+        this.#hasReturnedCall = true;
+        if (call?.isCancelled) this.queue.drop(call);
+        else if (call) this.#fail(call, { why: `process ${this.#pid} died`, mayRestart: true }, mayHaveStarted);
+      },
       onCalled: (number, collect) => {
         const call = this.#state.calls.get(number);
         if (call?.state !== "sent") return;
@@ -557,6 +608,12 @@ export class ActorHost {
 // Loaded lazily, because only detached actors need it.
 function versions(): typeof import("../code/version.ts") {
   return require("../code/version.ts");
+}
+
+/** Fails a call that arrives after its actor has stopped. */
+export function refuseCall(store: GatedStore, call: MethodCall, ended: EndedActor): void {
+  rejectResults(store, resultsOf(call), actorGone(`${ended.type}.${call.method}`, ended));
+  freeArguments(store, call.args);
 }
 
 /** The failure of a call whose actor has stopped or died. */

@@ -120,14 +120,27 @@ export class ActorQueue {
     this.remove(call, false);
   }
 
-  /** With `isReturned`, the call has not started, and goes back to the node that has sent it. */
-  remove(call: Call, isReturned: boolean): void {
-    const { args, result, onEnd } = call.request;
+  /** Forgets a call that goes on in another queue. */
+  detach(call: Call): void {
     this.state.remove(call);
     call.wait?.abort();
     if (this.state.calls.size === 0) this.#byResult = undefined;
     else this.#flushLater();
-    this.#byResult?.delete(idText(result));
+    this.#byResult?.delete(idText(call.request.result));
+  }
+
+  /** Offers a group's call to the group, and returns whether that has taken it. */
+  giveBack(call: Call, mayHaveStarted: boolean): boolean {
+    if (call.isCancelled || !call.request.loan?.takeBack(mayHaveStarted)) return false;
+    this.cancelSubtasks(call.number);
+    this.detach(call);
+    return true;
+  }
+
+  /** With `isReturned`, the call has not started, and goes back to the node that has sent it. */
+  remove(call: Call, isReturned: boolean): void {
+    const { args, onEnd } = call.request;
+    this.detach(call);
     if (onEnd !== undefined) {
       onEnd(isReturned);
     } else {

@@ -3,23 +3,30 @@ import { runSteps } from "../../base/async/steps.ts";
 import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError, StoreDestroyedError } from "../../base/errors.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
-import { startInterval, type Timeout } from "../../runtime/time/clock.ts";
+import { now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import { random } from "../../runtime/values/random.ts";
 import { type GatedStore, gateOf, inspectorOf, maintenanceOf, refsOf } from "../../store/access.ts";
 import type { Holder } from "../../store/admin/holders.ts";
 import type { Store } from "../../store/store.ts";
 import { freeArguments, isPending } from "../protocol/arguments.ts";
-import { nameTakenError, rejectResults } from "../protocol/failure.ts";
-import type { ActorId, ActorInfo, ActorRules, FoundActor } from "../protocol/messages.ts";
-import { type MethodCall, resultsOf } from "../protocol/task-call.ts";
+import { nameTakenError } from "../protocol/failure.ts";
+import {
+  type ActorId,
+  type ActorInfo,
+  type ActorRules,
+  type FoundActor,
+  MAX_GROUP_SIZE,
+} from "../protocol/messages.ts";
+import type { MethodCall } from "../protocol/task-call.ts";
 import { UNREACHABLE_ACTOR_POLL_MS } from "../timeouts.ts";
+import { GroupHost } from "./actor-group.ts";
 import {
   type ActorCondition,
   ActorHost,
   type ActorServices,
   type ActorSettings,
-  actorGone,
   type EndedActor,
+  refuseCall,
 } from "./actor-host.ts";
 import { announceName } from "./name-use.ts";
 
@@ -56,6 +63,7 @@ interface EntryOptions {
 
 interface Entry extends EntryOptions {
   readonly host: ActorHost;
+  group?: GroupHost;
   /** The object that kept the token alive at the last check: the token itself, or one that contains it. */
   retainer: ObjectRef | undefined;
   /** How many times in a row the other nodes have reported that they no longer use this actor. */
@@ -93,6 +101,7 @@ export class Actors {
   readonly #store: GatedStore;
   readonly #services: ActorServices;
   readonly #entries = new Map<number, Entry>();
+  readonly #groups = new Map<number, GroupHost>();
   /** Names that new actors are waiting for or reserving cluster-wide. */
   readonly #reservations = new Set<string>();
   /** The most recently stopped actors. */
@@ -130,7 +139,7 @@ export class Actors {
 
   /** See `TaskHost.countCalls`. */
   countCalls(owner: number | undefined, max: number, isAll: boolean): number {
-    const calls = this.#hosts
+    const calls = [...this.#hosts, ...this.#groups.values()]
       .values()
       .flatMap(({ queue }) =>
         isAll ? queue.state.calls.values() : queue.wantedCalls().filter(({ request }) => !request.first),
@@ -146,45 +155,94 @@ export class Actors {
 
   /** Whether only its handles keep some placed actor alive. They may be garbage. */
   get mayHaveDropped(): boolean {
-    return this.#entries.values().some(({ token, host }) => token && host.settings.placement && !isAwaited(host));
+    return this.#entries.values().some(entry => entry.token && entry.host.settings.placement && !isAwaited(entry));
   }
 
   /** Starts an actor. Resolves when its constructor has run. @throws (rejects) TaskError, InvalidArgumentError */
   async create(store: Store, code: ActorCode, rules: ActorRules, owner: number): Promise<ActorId> {
-    const { name, restarts = 0, concurrency = 1, detached = false } = rules;
+    const { name, restarts = 0, concurrency = 1, detached = false, size } = rules;
     if (name !== undefined && typeof name !== "string")
       throw this.#invalid("the name is not a string", "pass a string");
     checkInteger(restarts, "restarts", 0, Infinity, { store: this.#store.name });
     checkInteger(concurrency, "concurrency", 1, Infinity, { store: this.#store.name });
+    if (size !== undefined) this.#checkGroup(size, rules, code);
     if (detached && name === undefined) throw this.#invalid("a detached actor needs a name", "set the name option");
     if (this.#isClosed) throw this.#invalid("the pool is closing", "create actors before closing it");
     if (name !== undefined && this.#isUsed(name)) throw nameTakenError(name, this.#store.name);
     const creator = detached ? undefined : owner;
-    let host: ActorHost;
+    const hosts: ActorHost[] = [];
     let token: ObjectRef | undefined;
+    let group: GroupHost | undefined;
     try {
       // Reserve the name first, so the loser of a race never runs its constructor.
       if (name !== undefined) await this.#reserve(name, creator);
       const settings = { ...code, name, restarts, concurrency, detached, usedRestarts: 0, isRestart: false };
+      const sharesArgs = size !== undefined;
       const number = ++this.#lastNumber;
       // This can fail, so it comes before the actor's process is started.
       if (name === undefined) token = store.put({ actor: number });
       const withdrawName = name === undefined ? undefined : announceName(store, name);
       // Use a non-owning ref, so the host can detect when the last proxy is gone.
       const entry = { name, withdrawName, owner: creator, token: token && weakCopyOf(token) };
-      host = this.#add(number, settings, entry, creator ?? 0);
+      while (hosts.length < (size ?? 1))
+        hosts.push(
+          this.#add(sharesArgs ? ++this.#lastNumber : number, { ...settings, sharesArgs }, entry, creator ?? 0),
+        );
+      if (sharesArgs) group = this.#addGroup(number, hosts, rules.idempotent === true);
     } finally {
       if (name !== undefined) this.#reservations.delete(name);
       void this.#release(name);
     }
     try {
-      await host.constructed;
+      await Promise.all(hosts.map(host => host.constructed));
     } catch (error) {
-      await this.end(host.number);
+      await Promise.all(hosts.map(host => this.end(host.number)));
+      if (group !== undefined) this.#forgetGroup(group);
       throw error;
     }
     this.#watch();
-    return { ...idOf(host), ...(token !== undefined && { token }) };
+    const id = { ...idOf(hosts[0]!), ...(token !== undefined && { token }) };
+    if (group === undefined) return id;
+    return { ...id, number: group.number, actors: hosts.map(host => host.number), concurrency: concurrency * size! };
+  }
+
+  #checkGroup(size: number, { name }: ActorRules, { placement }: ActorCode): void {
+    checkInteger(size, "size", 1, MAX_GROUP_SIZE, { store: this.#store.name });
+    if (name !== undefined) throw this.#invalid("a group cannot have a name", "omit it");
+    const { state } = this.#services.scheduler;
+    // The last actors would wait for the first ones forever. In a cluster, another node may join.
+    if (placement === undefined || this.others !== undefined || state.config.isInline) return;
+    const { cpus = 1, resources = {} } = placement.options;
+    const amounts = Object.entries(resources).map(
+      ([resource, amount]) => [resource, size * amount * (1 - 1e-9)] as const,
+    );
+    if (!state.canRun(placement.options) || state.canRun({ cpus: size * cpus, resources: Object.fromEntries(amounts) }))
+      return;
+    const what = `the pool is too small for ${size} actors that each need ${JSON.stringify({ cpus, ...resources })}`;
+    throw this.#invalid(what, "use a smaller size, or give the pool more workers or resources");
+  }
+
+  #addGroup(number: number, hosts: readonly ActorHost[], isIdempotent: boolean): GroupHost {
+    const group = new GroupHost(this.#services, number, hosts, isIdempotent);
+    this.#groups.set(number, group);
+    for (const host of hosts) {
+      const entry = this.#entries.get(host.number);
+      // It may have failed to start already.
+      if (entry === undefined) group.remove(host);
+      else entry.group = group;
+    }
+    return group;
+  }
+
+  #forgetGroup(group: GroupHost): void {
+    if (group.actors.some(({ number }) => this.get(number)) || !this.#groups.delete(group.number)) return;
+    this.#remember(group.number, group.ended!);
+    freeArguments(this.#store, group.actors[0]!.settings.args);
+  }
+
+  #remember(number: number, ended: EndedActor): void {
+    this.#ended.set(number, ended);
+    if (this.#ended.size > MAX_ENDED) this.#ended.delete(this.#ended.keys().next().value!);
   }
 
   /** Starts an actor for another node, which decides when it stops. `owner` is the local client ID of its creator. */
@@ -232,24 +290,26 @@ export class Actors {
   }
 
   call(actor: number, call: MethodCall): void {
-    const entry = this.#entries.get(actor);
-    if (entry !== undefined) {
-      entry.host.call(call);
+    const target = this.#entries.get(actor)?.host ?? this.#groups.get(actor);
+    if (target !== undefined) {
+      target.call(call);
       return;
     }
     const ended = this.#ended.get(actor) ?? { type: "?", why: "it has stopped, or its server has restarted", pid: 0 };
-    rejectResults(this.#store, resultsOf(call), actorGone(`${ended.type}.${call.method}`, ended));
-    freeArguments(this.#store, call.args);
+    refuseCall(this.#store, call, ended);
   }
 
   /** Cancels the call with this result. Returns false if no actor has it. */
   cancel(store: Store, result: ObjectRef): boolean {
-    return this.#hosts.some(host => host.cancel(store, result));
+    return [...this.#hosts, ...this.#groups.values()].some(host => host.cancel(store, result));
   }
 
   /** Sends the calls for `results` before this thread blocks until `deadline`. Returns false if one cannot be sent. */
   flushBlocking(store: Store, results: readonly ObjectRef[], deadline: number): boolean {
     const hosts = this.#hosts;
+    const groups = [...this.#groups.values()];
+    for (const { queue } of groups) queue.flush();
+    if (results.some(result => groups.some(({ queue }) => queue.find(result)))) return false;
     // Flush every queue, because a result may belong to a task that depends on an actor call.
     for (const host of hosts) if (!host.isInline) host.queue.flush();
     const isSent = ({ queue, isInline }: ActorHost, result: ObjectRef) => {
@@ -273,11 +333,23 @@ export class Actors {
    * @throws (rejects) TaskError if the actor's dispose method has failed
    */
   async dispose(actor: number, waitMs: number | undefined, why?: string): Promise<number> {
+    const group = this.#groups.get(actor);
+    if (group !== undefined) return await this.#disposeGroup(group, waitMs, why);
     const host = this.get(actor);
     if (waitMs === undefined) return await this.end(actor, why).then(() => 0);
     const count = await this.#end(actor, waitMs);
     if (count === 0 && host?.disposalError !== undefined) throw host.disposalError;
     return count;
+  }
+
+  async #disposeGroup(group: GroupHost, waitMs: number | undefined, why: string | undefined): Promise<number> {
+    const deadline = now() + (waitMs ?? 0);
+    const unlent = await group.close(deadline);
+    const disposals = group.actors.map(({ number }) =>
+      this.dispose(number, waitMs && Math.max(0, deadline - now()), why),
+    );
+    await Promise.allSettled(disposals);
+    return (await Promise.all(disposals)).reduce((sum, count) => sum + count, unlent);
   }
 
   async #end(actor: number, waitMs: number | undefined, why?: string, graceMs?: number): Promise<number> {
@@ -288,7 +360,8 @@ export class Actors {
       return (await ending?.disposed) ?? 0;
     }
     this.#entries.delete(actor);
-    const { host } = entry;
+    const { host, group } = entry;
+    group?.remove(host);
     const waiting = new AbortController();
     const hurry: Ending["hurry"] = (...reason) => {
       [why, graceMs] = reason;
@@ -304,10 +377,10 @@ export class Actors {
     const ended = exited.finally(() => {
       this.#ending.delete(actor);
       entry.withdrawName?.();
+      if (group !== undefined) this.#forgetGroup(group);
     });
     this.#ending.set(actor, { name: entry.name, host, hurry, disposed, ended });
-    this.#ended.set(actor, host.endedActor);
-    if (this.#ended.size > MAX_ENDED) this.#ended.delete(this.#ended.keys().next().value!);
+    this.#remember(actor, host.endedActor);
     await ended;
     await this.#release(entry.name);
     return await disposed;
@@ -351,7 +424,7 @@ export class Actors {
     maintenanceOf(store).reap();
     for (const [number, entry] of this.#entries) {
       const { token } = entry;
-      if (token === undefined || isAwaited(entry.host) || this.#isRetained(store, entry.retainer)) continue;
+      if (token === undefined || isAwaited(entry) || this.#isRetained(store, entry.retainer)) continue;
       const needed: ObjectRef[] = [];
       entry.retainer = this.#findRetainer(store, token, needed);
       const calls = entry.host.isAbandoned ? [] : [...entry.host.queue.state.calls.values()];
@@ -379,7 +452,7 @@ export class Actors {
     const isRetained = await this.others!.isAnyInUse(needed).catch(() => true);
     entry.isAsking = false;
     entry.denials = isRetained ? 0 : entry.denials + 1;
-    if (entry.denials >= REQUIRED_DENIALS && !isAwaited(entry.host)) await this.end(number);
+    if (entry.denials >= REQUIRED_DENIALS && !isAwaited(entry)) await this.end(number);
   }
 
   /** Whether this node still uses another node's object. Refs to it from evictable objects don't count as a use. */
@@ -424,8 +497,11 @@ export class Actors {
 }
 
 // A pending call keeps its actor alive, even after the calling proxy is dropped, unless its caller was interrupted.
-function isAwaited({ isAbandoned, queue }: ActorHost): boolean {
-  return !isAbandoned && queue.state.calls.values().some(({ request }) => !request.origin?.isInterrupted());
+function isAwaited({ host, group }: Entry): boolean {
+  const calls = (group === undefined ? [host] : [group, ...group.actors])
+    .values()
+    .flatMap(({ queue }) => queue.state.calls.values());
+  return !host.isAbandoned && calls.some(({ request }) => !request.origin?.isInterrupted());
 }
 
 function idOf({ number, traits, settings: { concurrency, placement } }: ActorHost): ActorId {

@@ -248,6 +248,9 @@ export interface CallMessage {
   readonly result: RefWords;
   /** See `MethodCall`. */
   readonly first?: RefWords | undefined;
+  /** See `Loan`. */
+  readonly ticket?: RefWords | undefined;
+  readonly isRetryable?: boolean | undefined;
 }
 
 /** Describes a host to its clients. */
@@ -317,6 +320,9 @@ export interface WorkerCommands extends ActorCommands, Pick<HostEvents, "taken">
 
 export type ToClient = Message<HostEvents>;
 export type ToWorker = Message<WorkerCommands> | ToClient;
+
+/** Maximum actors in a group. Each is a process. */
+export const MAX_GROUP_SIZE = 1000;
 
 /** Maximum results per call. Each takes an entry in the store. */
 export const MAX_RESULTS = 10_000;
@@ -396,6 +402,8 @@ export interface ActorId extends ActorAddress {
   readonly concurrency?: number;
   /** Set if it has `cpus`, `resources` or `near`. */
   readonly isPlaced?: boolean;
+  /** For a group, the numbers of its actors. They share its token and its `concurrency`. */
+  readonly actors?: readonly number[] | undefined;
 }
 
 /** A request to create an actor. */
@@ -539,4 +547,7 @@ export interface ActorRules {
   readonly restarts?: number;
   readonly concurrency?: number;
   readonly detached?: boolean;
+  /** Set for a group. */
+  readonly size?: number;
+  readonly idempotent?: boolean;
 }

@@ -72,6 +72,18 @@ export interface MethodCall {
   readonly origin?: { readonly pid?: number; isInterrupted(): boolean } | undefined;
   /** For a call from another node, runs instead of freeing its refs. `isReturned` means that the call never started. */
   readonly onEnd?: (isReturned: boolean) => void;
+  /** Set if the call is a group's. */
+  readonly loan?: Loan | undefined;
+}
+
+/** The terms on which a group has lent a call to one of its actors. */
+export interface Loan {
+  /** An object that the actor must free before it starts the call. If that fails, the group has taken the call back. */
+  readonly ticket?: ObjectRef | undefined;
+  /** Whether the call may run again if its actor dies. */
+  readonly isRetryable: boolean;
+  /** Offers a call that the actor cannot finish. Returns true if the lender takes it, and the actor must forget it. */
+  takeBack(mayHaveStarted: boolean): boolean;
 }
 
 /** The results of an actor call, in the order of `TaskCall.results`. */
@@ -108,5 +120,7 @@ export interface ActorJob {
   onUnsent?(number: number): void;
   /** Returns the call of a generator whose first cell is ready on the actor's node, unless that call has ended. */
   callOf?(number: number): MethodCall | undefined;
+  /** Called for a group's call that the actor on the other node cannot finish. */
+  onReturned?(number: number, mayHaveStarted: boolean): void;
   onCalled?(number: number, collect: (call: MethodCall) => void): void;
 }

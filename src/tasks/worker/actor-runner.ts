@@ -8,7 +8,7 @@ import { refAt } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { inEmptyContext } from "../../runtime/context/empty-context.ts";
 import { nextTurn, now, startInterval, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
-import { pendingOf, refsOf, valuesOf } from "../../store/access.ts";
+import { gateOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { type Actor, type ActorType, actorProcess, definedActors } from "../client/actor.ts";
 import { membersOf } from "../client/actor-members.ts";
@@ -24,6 +24,7 @@ import {
   type CallMessage,
   CONSTRUCTOR_CALL,
   type FromWorker,
+  type RefWords,
 } from "../protocol/messages.ts";
 import { resultsOf } from "../protocol/task-call.ts";
 import { ACTOR_MESSAGE_POLL_MS, ACTOR_REPORT_DELAY_MS } from "../timeouts.ts";
@@ -100,6 +101,8 @@ export class ActorRunner {
   // A result may need the space of the calls that wait behind it. A last resort, since they then cannot survive a restart.
   readonly #moveQueuedArguments = (): void => {
     for (const call of this.#queue) {
+      // Its group may take it back.
+      if (call.ticket !== undefined) continue;
       const args = refsOf(this.#store).borrowAt(call.args);
       call.copiedArgs ??= attempt(() => valuesOf(this.#store).resolver.copyOf(args));
       if (call.copiedArgs !== undefined) freeArguments(this.#store, args);
@@ -218,7 +221,7 @@ export class ActorRunner {
   readonly #callNext = () => this.#call(this.#object!, this.#queue.shift()!);
 
   async #call(object: Instance, queued: QueuedCall): Promise<void> {
-    const { job, method, args, copiedArgs, result, first } = queued;
+    const { job, method, args, copiedArgs, result, first, ticket } = queued;
     const run = (...values: never[]) => {
       if (typeof object[method] !== "function" || method === "constructor")
         throw new TypeError(`the actor has no method "${method}"`);
@@ -237,6 +240,7 @@ export class ActorRunner {
       results: resultsOf(queued).map(words => refsOf(this.#store).borrowAt(words)),
       onPause: first && (() => this.#watchPause(task)),
       mayRetry: false,
+      retriesOnCrash: queued.isRetryable === true,
       assignment: this.#assignmentOf(job),
       onFailure: this.#message.reportsErrors ? this.#errorReporter(task) : undefined,
       // A caller that gives up fails the result first. Its cancellation may still be on the way.
@@ -244,6 +248,10 @@ export class ActorRunner {
     };
     const cancellation = new Cancellation();
     this.#running.set(job, cancellation);
+    if (ticket !== undefined && !(await this.#claim(ticket))) {
+      this.#running.delete(job);
+      return this.#next();
+    }
     const outcome = await runCall(this.#store, call, { run, options: {} }, cancellation);
     if (outcome === "cancelled") {
       if (this.#object === undefined) return; // The host reports why the actor has stopped.
@@ -253,7 +261,8 @@ export class ActorRunner {
     if (outcome !== "done" && isPending(this.#store, call.results[0]!))
       await this.#store.wait([call.results[0]!]).catch(ignore);
     this.#running.delete(job);
-    this.#report(job);
+    // A group sends the next calls only when it hears of these.
+    this.#report(job, ticket !== undefined && this.#done.length + 1 >= this.#queue.length);
     this.#next();
     if (this.#wasLone && this.#running.size === 0) this.#onIdle?.();
   }
@@ -275,14 +284,23 @@ export class ActorRunner {
     };
   }
 
+  // Returns false if the group has taken the call back. See `Loan`.
+  #claim(ticket: RefWords): Promise<boolean> {
+    const claim = (store: Store) => store.free(refsOf(store).borrowAt(ticket));
+    // In a closed or destroyed store, the call fails by itself.
+    return gateOf(this.#store)
+      .retry(claim)
+      .catch(() => true);
+  }
+
   #errorReporter(task: string): (failure: Failure) => void {
     const start = now();
     return failure => this.#send({ threw: task, error: errorTextOf(failure), durationMs: now() - start });
   }
 
   // Batches the reports of finished calls. The delay is harmless: callers read their results from the store.
-  #report(job: number): void {
-    if (this.#done.push(job) === MAX_UNREPORTED || this.#message.reportsAtOnce) this.#flush();
+  #report(job: number, isUrgent = false): void {
+    if (this.#done.push(job) === MAX_UNREPORTED || isUrgent || this.#message.reportsAtOnce) this.#flush();
     else this.#timer ??= startTimeout(() => this.#flush(), ACTOR_REPORT_DELAY_MS);
   }
 

@@ -1,0 +1,85 @@
+/** What a group does wherever its actors run. */
+import { expect, test } from "bun:test";
+import { rmSync, writeFileSync } from "node:fs";
+import { Actor, ActorDiedError, type PoolClient, TaskCancelledError } from "../../src/tasks/index.ts";
+import { until } from "../support/until.ts";
+import { linesIn, Model } from "./batch-jobs.ts";
+import { errorOf } from "./pool-kinds.ts";
+
+const range = (length: number) => Array.from({ length }, (_, i) => i);
+
+/** Each group has two actors, which get `placement` as further options. */
+export function testGroups(poolOf: () => PoolClient, newFile: () => string, placement: object = {}): void {
+  const create = (options: object = {}) => Model.createGroup({ size: 2, ...placement, ...options });
+
+  test("a group runs calls on all its actors, and none waits behind a busy one", async () => {
+    const pool = poolOf();
+    await using group = await create();
+    const pids = await Promise.all([...group].map(async actor => (await actor.place()).pid));
+    expect(new Set(pids).size).toBe(2);
+    const quickly = () => Promise.all(range(40).map(value => group.step({ value })));
+    // After these, the actors get calls in advance.
+    expect(await quickly()).toEqual(range(40));
+    const slow = () => ({ value: -1, log: newFile(), gate: newFile(), blocks: true });
+    const blockers = [
+      (step: ReturnType<typeof slow>) => group.step(step),
+      (step: ReturnType<typeof slow>) => [...group][0]!.step(step),
+      async (step: ReturnType<typeof slow>) => {
+        const result = group.call.step(step);
+        await until(() => linesIn(step.log).length > 0);
+        pool.cancel(result);
+      },
+    ];
+    for (const block of blockers) {
+      const step = slow();
+      const blocked = block(step);
+      const log = newFile();
+      const values = range(40).map(value => ({ value, log }));
+      expect(await pool.map(group.call.step, values)).toEqual(range(40));
+      expect(await quickly()).toEqual(range(40));
+      expect(linesIn(log)).toHaveLength(40);
+      writeFileSync(step.gate, "");
+      await blocked;
+    }
+    const { log, gate } = slow();
+    const late = group.with({ timeout: 20 }).step({ value: 0, log, gate });
+    expect(await errorOf(late)).toBeInstanceOf(TaskCancelledError);
+    const first = group.call.batch(7, 100_000);
+    expect(await group.lastByte(first)).toBe(7);
+    const counted = await Array.fromAsync(group.upTo(3), ref => pool.get(ref));
+    expect(counted).toEqual(range(3));
+  }, 60_000);
+
+  test("a group repeats an idempotent call, but not often, and passes over an actor that restarts", async () => {
+    const starts = newFile();
+    await using group = await create({ args: [starts], restarts: 1, idempotent: true });
+    writeFileSync(`${starts}.hold`, "");
+    const log = newFile();
+    expect(await poolOf().get(group.call.step({ value: 1, log, deaths: 1 }))).toBe(1);
+    expect(new Set(linesIn(log)).size).toBe(2);
+    await until(() => linesIn(starts).length === 3);
+    expect(await Promise.all(range(20).map(value => group.step({ value })))).toEqual(range(20));
+    rmSync(`${starts}.hold`);
+    const bad = newFile();
+    const items = range(20).map(value => (value === 5 ? { value, log: bad, deaths: Infinity } : { value }));
+    expect(await errorOf(poolOf().map(group.call.step, items))).toMatchObject({ name: "ActorDiedError", index: 5 });
+    expect(linesIn(bad)).toHaveLength(2);
+    expect(await group.step({ value: 2 })).toBe(2);
+  }, 60_000);
+
+  test("a group runs other calls at most once, and works while an actor lives", async () => {
+    await using group = await create();
+    const [log, bad] = [newFile(), newFile()];
+    const kill = () => errorOf(group.step({ value: 0, log: bad, deaths: Infinity }));
+    const calls = (count: number) => range(count).map(value => group.step({ value, log }));
+    await Promise.all(calls(50));
+    const [killed, others] = [kill(), calls(50)];
+    expect(await Promise.all(others)).toEqual(range(50));
+    expect(await killed).toBeInstanceOf(ActorDiedError);
+    expect([linesIn(bad).length, linesIn(log).length]).toEqual([1, 100]);
+    for (const error of await Promise.all([kill(), ...calls(5).map(errorOf)]))
+      expect(error).toBeInstanceOf(ActorDiedError);
+    expect(await errorOf(group.place())).toBeInstanceOf(ActorDiedError);
+    expect(await Actor.list()).toEqual([]);
+  }, 60_000);
+}
