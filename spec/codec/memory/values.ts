@@ -1,8 +1,6 @@
 import { heapStats } from "bun:jsc";
 import { describe, expect, test } from "bun:test";
 import { DecodeError, Decoder, decode, EncodeError, Encoder, encode } from "../../../src/codec/index.ts";
-import { USES_BEFORE_CONSTRUCTOR } from "../../../src/codec/jit/shape-code.ts";
-import { SIGHTINGS } from "../../../src/codec/shapes/shape-tree.ts";
 import { scaled } from "../../support/long.ts";
 import { samples } from "../samples.ts";
 
@@ -39,16 +37,12 @@ describe("memory stays flat", () => {
   test(`over ${scaled("60,000", "a million")} round trips`, () => {
     const encoder = new Encoder();
     const decoder = new Decoder();
-    const record = (n: number) => ({ id: n, name: `name ${n}`, at: new Date(n), [`key ${n % 5000}`]: [n, n / 3] });
-    // The decoder learns a shape only after several reads, so one run would not fill its tree.
-    for (let i = 0; i < 5000; i++) {
-      const bytes = encode(record(i));
-      for (let read = 0; read < SIGHTINGS + USES_BEFORE_CONSTRUCTOR; read++) decoder.decode(bytes);
-    }
     let n = 0;
     expectFlat(() => {
       for (let i = 0; i < scaled(30_000, 500_000); i++) {
-        const value = record(n++);
+        // Half of the shapes recur, and the first run generates their code. The others must never get any.
+        const key = `key ${n % 4 < 2 ? n % 100 : n}`;
+        const value = { id: n++, name: `name ${n}`, at: new Date(n), [key]: [n, n / 3] };
         const back = (i % 2 === 0 ? decode(encode(value)) : decoder.decode(encoder.encode(value))) as typeof value;
         if (back.id !== value.id) throw new Error("another message");
       }
