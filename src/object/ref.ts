@@ -27,6 +27,8 @@ export interface RefHome {
 
 /** Is notified when the application uses or releases a ref. */
 export interface RefWatcher {
+  /** Whether the ref was released after its call had ended. */
+  readonly hasEnded: boolean;
   /** The ref is being read, or passed on to where it can be read. */
   onUse(): void;
   /** The ref is about to be released. */

@@ -5,6 +5,7 @@ import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { type Duration, wholeMsOption } from "../base/units/duration.ts";
 import { parseSize, type Size } from "../base/units/size.ts";
+import { beforeCollecting } from "../gc/thread.ts";
 import { checkShared, isInProcess } from "../native/backend.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { findEmptyContext } from "../runtime/context/empty-context.ts";
@@ -19,6 +20,7 @@ import { currentPool, enterPool } from "./client/current.ts";
 import { type Progress, showProgress } from "./client/progress.ts";
 import type { Closable, CloseOptions } from "./client/shutdown.ts";
 import { checkResources } from "./client/submit-options.ts";
+import { releaseFinishedCalls } from "./host/finished-calls.ts";
 import { registerPool } from "./host/reloads.ts";
 import type { TaskHost } from "./host/task-host.ts";
 import { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
@@ -143,6 +145,7 @@ export class Pool extends PoolClient implements AsyncDisposable {
     countCalls: max => this.#host.countCalls(undefined, max),
     stop: () => this.#stop(),
   };
+  readonly #releaseFinished = () => releaseFinishedCalls(this.#host, this.store);
   #isClosed = false;
 
   private constructor(
@@ -185,6 +188,7 @@ export class Pool extends PoolClient implements AsyncDisposable {
         refuse("the task cannot be assigned to a worker");
       if (!actorRegistry.flushBlocking(store, missing, deadline)) refuse("the actor cannot start the call");
     });
+    beforeCollecting.add(this.#releaseFinished);
     attachmentOf(store).staysOpen = true;
     this.#leave = enterPool(this);
     this.#unregister = registerPool(join(directory, store.name), this.#host.scheduler);
@@ -348,6 +352,7 @@ export class Pool extends PoolClient implements AsyncDisposable {
     this.queueLimit = Infinity;
     this.#leave();
     this.#unregister();
+    beforeCollecting.delete(this.#releaseFinished);
     this.#endProgress?.();
     try {
       await this.#host.close(0);

@@ -125,6 +125,8 @@ test("dropped results that have not been checked for failures do not keep a put 
   const main = `
     await (async () => void (await store.wait(Array.from({ length: 6 }, () => big.submit()))))();
     await pool.run(echo, 0);
+    // JavaScriptCore scans the native stack conservatively, so the callback that ran this code may still pin a ref.
+    await new Promise(resolve => setImmediate(resolve));
     store.put(new Uint8Array(4 << 20));`;
   expect(await warningsOf(1, main)).toEqual([]);
 });

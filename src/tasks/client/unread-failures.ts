@@ -35,6 +35,7 @@ class Watch implements RefWatcher {
   result: ObjectRef | undefined;
   /** Weak refs to the call's other results. */
   others: ObjectRef[] | undefined;
+  hasEnded = false;
   failure: { readonly task: string; readonly message: string; readonly stack: string | null } | undefined;
 
   constructor(
@@ -59,6 +60,7 @@ class Watch implements RefWatcher {
   }
 
   onDispose(): void {
+    this.hasEnded ||= this.call.isStored;
     this.check();
   }
 
@@ -162,7 +164,9 @@ export class UnreadFailures {
   readonly #release = (): void => {
     for (const watch of this.#watches) {
       const { result } = watch;
-      if (result?.handle && ifUnlocked(result, store => !isPending(store, result))) watch.result = weaken(result);
+      const store = result?.handle ? storeOfRef(result) : undefined;
+      // This needs no lock, so it also works just after a slow process was found holding that.
+      if (store !== undefined && !isPending(store, result!)) watch.result = weaken(result!);
     }
   };
 

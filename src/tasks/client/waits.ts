@@ -7,7 +7,7 @@ import { attempt } from "../../base/attempt.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { nextTurn } from "../../runtime/time/clock.ts";
 import { gateOf, storeOfRef } from "../../store/access.ts";
-import { errorIn, isPending } from "../protocol/arguments.ts";
+import { errorIn, isPending, isStored } from "../protocol/arguments.ts";
 import { cancelled } from "./call-sender.ts";
 
 /** Minimum length of the list of consumers before the finished ones are removed from it. */
@@ -38,6 +38,11 @@ export class OwnCall {
   get isPending(): boolean {
     const store = this.results[0] && storeOfRef(this.results[0]);
     return store !== undefined && isPending(store, this.results[0]!);
+  }
+
+  get isStored(): boolean {
+    const store = this.results[0] && storeOfRef(this.results[0]);
+    return store !== undefined && isStored(store, this.results[0]!);
   }
 
   get hasSucceeded(): boolean {

@@ -28,6 +28,7 @@ import {
   type EndedActor,
   refuseCall,
 } from "./actor-host.ts";
+import type { Call } from "./actor-queue.ts";
 import { announceName } from "./name-use.ts";
 
 /** Maximum nesting depth searched for objects that contain an actor's proxy. */
@@ -146,6 +147,13 @@ export class Actors {
       );
     const own = calls.filter(({ request }) => owner === undefined || request.owner === owner);
     return own.take(max).reduce(count => count + 1, 0);
+  }
+
+  /** The calls that the actors have received, and not reported as finished. */
+  sentCalls(): IteratorObject<Call> {
+    return this.#hosts
+      .values()
+      .flatMap(({ queue }) => queue.state.calls.values().filter(call => call.state === "sent"));
   }
 
   /** The results of the unfinished tasks that the actors of this client have submitted. */
