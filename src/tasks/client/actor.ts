@@ -8,6 +8,7 @@ import { REDUCE } from "../../codec/classes/serializers.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { hotReloads, keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
 import { now, sleep } from "../../runtime/time/clock.ts";
+import { holdArguments } from "../protocol/arguments.ts";
 import {
   bundledMetaAdvice,
   Definitions,
@@ -243,6 +244,7 @@ export class Actor<C extends ActorType> {
     checkArgs(options);
     const pool = poolOf(options);
     const { name } = options;
+    using _ = holdArguments(pool.store, options.args ?? []);
     let deadline: number | undefined;
     for (let attempt = 0; ; attempt++) {
       const found = await pool.ask("findActor", name);

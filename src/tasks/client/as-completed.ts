@@ -1,7 +1,7 @@
 import { checkOptions, wrongType } from "../../base/arguments.ts";
 import { TimedOutError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { now, sleep } from "../../runtime/time/clock.ts";
 import type { Store } from "../../store/store.ts";
 import { timeoutOf, type WaitOptions } from "../../store/wait/wait-options.ts";
@@ -38,6 +38,8 @@ class Completions<T> {
   /** In reverse order, so that it can be popped. */
   #ready: ObjectRef<T>[] = [];
   #pending: ObjectRef<T>[];
+  /** The ref that the body of the loop has. */
+  #current: ObjectRef<T> | undefined;
 
   constructor(store: Store, waits: Waits, refs: ObjectRef<T>[], options: WaitOptions) {
     this.#store = store;
@@ -45,6 +47,8 @@ class Completions<T> {
     this.#calls = callsOf(refs);
     this.#options = options;
     this.#pending = refs;
+    // Each is held until the loop moves past it. If the loop never runs, they are released by garbage collection.
+    for (const ref of refs) if (isRef(ref)) ref.beginHold();
   }
 
   async *each(): AsyncGenerator<ObjectRef<T>, void> {
@@ -54,15 +58,24 @@ class Completions<T> {
         await this.#waits.deliver(this.#calls, this.#findReady());
         const end = now() + this.#pending.length / REFS_PER_MS;
         while (this.#ready.length > 0) {
-          yield this.#ready.pop()!;
+          this.#current = this.#ready.pop()!;
+          yield this.#current;
+          this.#endHolds(false);
           this.#waits.hasFailed = false;
         }
         if (this.#pending.length > THROTTLE_ABOVE_REFS) await sleep(Math.max(0, end - now()));
       }
     } finally {
+      this.#endHolds(true);
       // An error in the body of the loop also ends this wait.
       if (this.#waits.hasFailed) this.#waits.onFailure(this.#calls);
     }
+  }
+
+  #endHolds(isLast: boolean): void {
+    const refs = isLast ? [this.#current, ...this.#ready.splice(0), ...this.#pending.splice(0)] : [this.#current];
+    this.#current = undefined;
+    for (const ref of refs) if (isRef(ref)) ref.endHold();
   }
 
   async #findReady(): Promise<void> {

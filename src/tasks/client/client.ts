@@ -6,14 +6,14 @@ import { timeouts } from "../../base/timeouts.ts";
 import { RETAIN_REFERENCE } from "../../codec/wire/constants.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import type { EncodedCopy } from "../../object/encoded.ts";
-import { isRef, type ObjectRef } from "../../object/ref.ts";
+import { holdRefs, isRef, type ObjectRef } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { attachmentOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ValueOf } from "../../store/target.ts";
 import { beginWait } from "../../store/wait/thread-waits.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
-import { discard, isPending, type ListSource, pendingRefs } from "../protocol/arguments.ts";
+import { discard, holdArguments, isPending, type ListSource, pendingRefs } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { TaskQueueFullError, UnfinishedCallsError } from "../protocol/errors.ts";
 import {
@@ -43,7 +43,7 @@ import {
   type MapOptions,
   type Mapper,
 } from "./map.ts";
-import type { Items, MapPool } from "./map-chunks.ts";
+import { type Items, isCollection, type MapPool } from "./map-chunks.ts";
 import { type MapSettings, MapStream } from "./map-stream.ts";
 import { OpenStreams } from "./open-streams.ts";
 import { type ArgumentList, captureContext, withContext } from "./propagation.ts";
@@ -587,7 +587,10 @@ export abstract class PoolClient implements TaskPool {
     const { target, settings } = this.#checkMap("mapIterable", task, items, options);
     // The calls belong to the caller's context, wherever the loop is.
     const start = AsyncLocalStorage.bind(() => this.#startMap(target, items, settings));
-    return new MapIterator(start, settings.yieldsRefs);
+    const holds = new DisposableStack();
+    holds.use(holdArguments(this.store, settings.args));
+    if (isCollection(items)) holds.use(holdRefs([...(items as Iterable<unknown>)].flat()));
+    return new MapIterator(start, settings.yieldsRefs, holds);
   }
 
   #checkMap(method: "map" | "mapIterable", given: unknown, items: Items, options: AllMapOptions | undefined) {

@@ -108,7 +108,11 @@ export class MapIterator implements AsyncGenerator<unknown, void> {
   /** Set while a `next` waits. Later ones wait behind it, so that they settle in order. */
   #last: Promise<unknown> | undefined;
 
-  constructor(start: () => MapStream, yieldsRefs: boolean) {
+  /** The refs that the map was given, until it ends. */
+  readonly #holds: Disposable;
+
+  constructor(start: () => MapStream, yieldsRefs: boolean, holds: Disposable) {
+    this.#holds = holds;
     this.#start = start;
     this.yieldsRefs = yieldsRefs;
   }
@@ -116,10 +120,11 @@ export class MapIterator implements AsyncGenerator<unknown, void> {
   next(): Promise<IteratorResult<unknown, void>> {
     const read = () => this.#read();
     const result = this.#last?.then(read) ?? read();
-    const forget = () => {
+    const forget = (step?: IteratorResult<unknown, void>) => {
       if (this.#last === last) this.#last = undefined;
+      if (step?.done !== false) this.#holds[Symbol.dispose]();
     };
-    const last: Promise<unknown> = result.then(forget, forget);
+    const last: Promise<unknown> = result.then(forget, () => forget());
     this.#last = last;
     return result;
   }
@@ -141,6 +146,7 @@ export class MapIterator implements AsyncGenerator<unknown, void> {
   async return(): Promise<IteratorResult<unknown, void>> {
     this.#start = undefined;
     this.#values = [];
+    this.#holds[Symbol.dispose]();
     await this.#stream?.close();
     return { done: true, value: undefined };
   }

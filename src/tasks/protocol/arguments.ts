@@ -4,7 +4,7 @@ import { isStoredError } from "../../codec/wire/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import type { EncodedCopy } from "../../object/encoded.ts";
-import { ObjectRef, weakCopyOf } from "../../object/ref.ts";
+import { holdRefs, ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { type GatedStore, gateOf, inspectorOf, pendingOf, refsOf, storeOfRef, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { OVERFLOWS } from "../../store/wait/wait-options.ts";
@@ -30,6 +30,12 @@ export class ArgumentsWait {
 /** Stores the arguments of a call or an actor's constructor, waiting for space if needed. */
 export function putArguments(store: Store, args: unknown, wait = new ArgumentsWait()): ObjectRef | Promise<ObjectRef> {
   return valuesOf(store).writer.putWhenFits(args, wait);
+}
+
+/** Holds the refs at any depth of arguments that are stored only later. An encoding error is left until then. */
+export function holdArguments(store: Store, args: readonly unknown[]): Disposable {
+  const refsIn = () => valuesOf(store).codec.encoder.withEncoded(args, ({ references }) => references);
+  return holdRefs((args.length > 0 && attempt(refsIn)) || []);
 }
 
 /** Replaces the arguments that are refs with their values. Nested refs stay refs. The signal aborts the wait. */
