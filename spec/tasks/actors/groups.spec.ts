@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { InvalidArgumentError } from "../../../src/index.ts";
 import { Actor, ActorDiedError, type ActorProxy, Pool, TaskError } from "../../../src/tasks/index.ts";
 import { directory, freshName } from "../../store/fresh.ts";
+import { hasOverflowed } from "../../support/overflow.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { until } from "../../support/until.ts";
 import { linesIn, Model, type Scorer, step, useGroup } from "../batch-jobs.ts";
@@ -104,7 +105,7 @@ test("a group of 16 moves ten times a small store, and its handle keeps it alive
   const group = await Model.createGroup({ size: 16 });
   const batches = pool.mapIterable(group.call.batch, range(250), { args: [700_000], refs: true });
   expect(await pool.map(group.call.lastByte, batches)).toEqual(range(250));
-  expect(pool.store.stats().spilledTotal).toBe(0);
+  expect(hasOverflowed(pool.store)).toBe(false);
   await until(async () => (await Actor.list()).length === 16);
 }, 120_000);
 

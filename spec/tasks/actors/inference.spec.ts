@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { Actor, type ActorGroup, Pool } from "plasmid-store/tasks";
 import { type Batch, FLIGHTS, Model, readBatches, type Scorer, score } from "../../../examples/inference.ts";
 import { directory, freshName } from "../../store/fresh.ts";
+import { hasOverflowed } from "../../support/overflow.ts";
 import { until } from "../../support/until.ts";
 
 let pool: Pool;
@@ -37,7 +38,7 @@ test("scores every flight once although an actor is killed", async () => {
     if (flights === 10_000) process.kill(pid, "SIGKILL");
   }
   expect(flights).toBe(200_000);
-  expect(pool.store.stats().spilledTotal).toBe(0);
+  expect(hasOverflowed(pool.store)).toBe(false);
   await until(async () => (await Actor.list()).some(({ restarts }) => restarts === 1));
 }, 60_000);
 

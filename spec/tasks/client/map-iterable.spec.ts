@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { Channel } from "../../../src/channel/index.ts";
 import { InvalidArgumentError, type ObjectRef } from "../../../src/index.ts";
 import { TaskCancelledError, TaskError } from "../../../src/tasks/index.ts";
+import { hasOverflowed } from "../../support/overflow.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { until } from "../../support/until.ts";
 import { batch, batches, count, lastByte, linesIn, Model, type Step, step, unencodable } from "../batch-jobs.ts";
@@ -148,7 +149,7 @@ onEachPool(poolOf => {
       const first = from === "a map" ? pool.mapIterable(batch, range(160), { args: [bytes], refs: true }) : undefined;
       const scores = pool.mapIterable(model.call.lastByte, first ?? batches.submit(160, bytes));
       expect(await Array.fromAsync(scores)).toEqual(range(160));
-      expect(pool.store.stats().spilledTotal).toBe(0);
+      expect(hasOverflowed(pool.store)).toBe(false);
       expect([...pool.store.objects()].filter(one => one.state === "sealed" && one.bytes >= bytes)).toEqual([]);
     },
     60_000,

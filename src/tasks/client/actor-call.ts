@@ -7,7 +7,7 @@ import { ignore } from "../../rpc/dispatch.ts";
 import { pendingOf } from "../../store/access.ts";
 import { cancelledCall, rejectResults } from "../protocol/failure.ts";
 import type { ActorId } from "../protocol/messages.ts";
-import type { PoolClient } from "./client.ts";
+import type { Canceller } from "./signals.ts";
 import { RefStream } from "./stream.ts";
 import { checkSignal, normalizeTimeout } from "./submit-options.ts";
 
@@ -34,7 +34,7 @@ export interface CallLimits {
 /** What a method of an actor's handle calls. */
 export interface BoundMethod {
   readonly actor: ActorId;
-  readonly pool: PoolClient;
+  readonly pool: Canceller;
   readonly method: string;
   readonly limits: CallLimits | undefined;
 }
@@ -63,7 +63,7 @@ function sendCancellations(): void {
 }
 
 /** Sends a call, unless its signal is already aborted, and cancels it if it exceeds the limits. Returns its result. */
-export function callWithin(pool: PoolClient, method: string, limits: CallLimits, send: () => ObjectRef): ObjectRef {
+export function callWithin(pool: Canceller, method: string, limits: CallLimits, send: () => ObjectRef): ObjectRef {
   if (limits.signal?.aborted) return cancelledResult(pool, method);
   const result = send();
   enforce(pool, method, limits, result);
@@ -71,7 +71,7 @@ export function callWithin(pool: PoolClient, method: string, limits: CallLimits,
 }
 
 /** Like `callWithin`, for a generator. The limits apply until it has yielded its last value. */
-export function streamWithin(pool: PoolClient, method: string, limits: CallLimits, send: () => RefStream): RefStream {
+export function streamWithin(pool: Canceller, method: string, limits: CallLimits, send: () => RefStream): RefStream {
   if (limits.signal?.aborted) return new RefStream(cancelledResult(pool, method), cancelledResult(pool, method), pool);
   const stream = send();
   const { end, interruption } = stream.limited();
@@ -79,14 +79,14 @@ export function streamWithin(pool: PoolClient, method: string, limits: CallLimit
   return stream;
 }
 
-function cancelledResult<T>({ store }: PoolClient, method: string): ObjectRef<T> {
+function cancelledResult<T>({ store }: Canceller, method: string): ObjectRef<T> {
   const unsent = pendingOf(store).promise();
   rejectResults(store, [unsent], cancelledCall(method));
   return unsent as ObjectRef<T>;
 }
 
 function enforce(
-  pool: PoolClient,
+  pool: Canceller,
   method: string,
   { timeoutMs = Infinity, signal }: CallLimits,
   result: ObjectRef,

@@ -609,7 +609,7 @@ export abstract class PoolClient implements TaskPool {
   }
 
   #startMap(target: BoundMethod | TaskWithOptions, items: Items, settings: MapSettings): MapStream {
-    const client = "task" in target ? this : target.pool;
+    const client = "task" in target ? this : (target.pool as PoolClient);
     if (client !== this) return client.#startMap(target, items, settings);
     const own = this.beginCall("task" in target ? undefined : keyOf(target.actor));
     this.checkOpen();
