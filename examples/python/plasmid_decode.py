@@ -74,6 +74,8 @@ LISTS = {
     53: "reduced",
     54: "serialized",
     55: "DOMException",
+    56: "rawJSON",
+    57: "QuotaExceededError",
 }
 MAPS = {41: "instance", 42: "Error"}
 

@@ -37,7 +37,7 @@ from .errors import (
     TimedOutError,
     VersionError,
 )
-from .types import BigInt, Map, undefined
+from .types import BigInt, Map, RawJSON, undefined
 
 __all__ = [
     "BadNameError",
@@ -60,6 +60,7 @@ __all__ = [
     "ObjectLostError",
     "ObjectNotFoundError",
     "ObjectRef",
+    "RawJSON",
     "OutOfMemoryError",
     "PlasmidError",
     "PlasmidWarning",

@@ -17,7 +17,7 @@ from ._fault import DECODE_FAILURES, Fault, decode_error
 from ._input import DTYPES, MIN_BULK_FLOATS
 from ._lists import ListReader
 from ._tables import Tables
-from .types import MAX_SAFE_INTEGER, BigInt, Map, undefined
+from .types import MAX_SAFE_INTEGER, BigInt, Map, RawJSON, undefined
 
 _DATA_VIEW = 12
 _ACCESSORS = b"\xb1plasmid.accessors"
@@ -37,6 +37,7 @@ _UNSUPPORTED = {
     52: "a Blob",
     54: "an instance of a class",
     55: "a DOMException",
+    57: "a QuotaExceededError",
     80: "a function",
     81: "code",
     82: "code",
@@ -342,6 +343,14 @@ class Decoder(ListReader):
             self._fail("a Temporal value has no counterpart in Python: put an Instant or a string")
         return self._register(_instant.value_of(_instant.parse(self._numbered(self._string()))))
 
+    def _raw_json(self, _: int) -> RawJSON:
+        if self._container_length(0x90, 0xDC) != 1:
+            self._fail("corrupt message: raw JSON must have one field")
+        try:
+            return self._register(RawJSON(self._numbered(self._string())))
+        except ValueError:
+            self._fail("corrupt message: invalid raw JSON")
+
     # ---- arrays and buffers -------------------------------------------------------------------
 
     def _own_view(self, kind: int, data: bytes) -> Any:
@@ -492,6 +501,7 @@ _READERS: dict[int, Any] = {
     46: lambda decoder, _: decoder._buffer_view(tracks_length=True),
     51: Decoder._temporal,
     53: Decoder._reduced,
+    56: Decoder._raw_json,
     255: Decoder._timestamp,
 }
 """Payload readers, by extension type."""

@@ -16,7 +16,7 @@ from ._fault import Fault
 from ._ref import ObjectRef
 from ._refusals import refuse_records, refuse_subclass, unsupported, unsupported_elements
 from .errors import EncodeError
-from .types import MAX_SAFE_INTEGER, BigInt, Map, Undefined
+from .types import MAX_SAFE_INTEGER, BigInt, Map, RawJSON, Undefined
 
 BUFFER_BYTES = 32768
 """Arrays of at least this many bytes are stored as out-of-band buffers (PLASMID_BUFFER_BYTES)."""
@@ -107,6 +107,9 @@ class Encoder:
             return
         if type(value) is Part:
             self._part(value)
+            return
+        if type(value) is RawJSON:
+            self._raw_json(value)
             return
         refuse_records(value)
         if isinstance(value, ObjectRef):
@@ -368,6 +371,12 @@ class Encoder:
             begin = self._begin(51)
             self._members(("Instant", _instant.text_of(nanoseconds)))
             self._end(begin)
+
+    def _raw_json(self, value: RawJSON) -> None:
+        self._next += 1
+        begin = self._begin(56)
+        self._members((value.text,))
+        self._end(begin)
 
     def _timestamp(self, seconds: int, nanos: int) -> None:
         if nanos == 0 and 0 <= seconds < 2**32:

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import re
+from dataclasses import dataclass
+
 MAX_SAFE_INTEGER = 2**53 - 1
 """The largest int that is a number in JavaScript. Larger ones are BigInts."""
 
@@ -50,3 +53,20 @@ class Map(dict):  # type: ignore[type-arg]
 
     def __repr__(self) -> str:
         return f"Map({super().__repr__()})"
+
+
+_JSON_SCALAR = re.compile(
+    r"null|true|false|-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?"
+    r'|"([^"\\\x00-\x1f]|\\["\\/bfnrt]|\\u[0-9a-fA-F]{4})*"'
+)
+
+
+@dataclass(frozen=True)
+class RawJSON:
+    """JavaScript's `JSON.rawJSON(text)`: the exact JSON of a number, string, boolean or null."""
+
+    text: str
+
+    def __post_init__(self) -> None:
+        if _JSON_SCALAR.fullmatch(self.text) is None:
+            raise ValueError(f"{self.text!r} is not the JSON of a number, string, boolean or null")

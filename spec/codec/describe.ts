@@ -8,6 +8,7 @@ import { builtinType, functionType } from "../../src/codec/functions/function-ty
 import { isEncodedByName } from "../../src/codec/functions/unsupported-code.ts";
 import { type Callable, OpaqueName, OpaqueValue } from "../../src/codec/index.ts";
 import { basePrototypeOf } from "../../src/codec/registry/by-prototype.ts";
+import { isRawJSON } from "../../src/codec/types/raw-json.ts";
 import { temporal } from "../../src/codec/types/temporal.ts";
 import { tracksLength } from "./isomorphic.ts";
 
@@ -70,6 +71,7 @@ class Describer {
       return [all, { type: isCode[1], parts: this.all(isCode[0].fields(value, new Encoder())) }];
     if (value instanceof OpaqueName) return [all, { type: "name", ...describeName(value) }];
     if (value instanceof OpaqueValue) return [all, { type: TYPE_NAMES[value.type]!, parts: this.all(value.parts) }];
+    if (isRawJSON(value)) return [all, { type: "rawJSON", parts: [value.rawJSON] }];
     const custom = this.custom(value);
     if (custom !== null) return [all, custom];
     const builtin = this.builtin(value);
@@ -148,7 +150,8 @@ class Describer {
 
   /** Describes the extras of an object: class and further properties. */
   private around(value: object, own: (key: string | symbol) => boolean): Record<string, Description> {
-    if (typeof value === "function" || value instanceof OpaqueValue || value instanceof OpaqueName) return {};
+    if (typeof value === "function" || isRawJSON(value) || value instanceof OpaqueValue || value instanceof OpaqueName)
+      return {};
     const around: Record<string, Description> = {};
     const maker = classBeside(value);
     if (maker !== null) around.class = this.object(maker);

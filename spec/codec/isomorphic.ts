@@ -143,6 +143,7 @@ const CONTENTS: readonly (readonly [(value: object) => boolean, Compare])[] = [
   [types.isAnyArrayBuffer, compareBuffers],
   [types.isBoxedPrimitive, (a: object, b: object) => compareText(unbox(a), unbox(b), "its value")],
   [types.isRegExp, (a: RegExp, b: RegExp) => compareText(String(a), String(b), "its pattern")],
+  [value => Reflect.get(JSON, "isRawJSON")(value), () => null],
   [value => value instanceof URL, (a: URL, b: URL) => compareText(a.href, b.href, "its address")],
   [
     value => value instanceof URLSearchParams,

@@ -53,6 +53,7 @@ export const leaves: readonly Sample[] = [
   sample("Error", () => new TypeError("no")),
   sample("Error of nothing", () => new Error()),
   sample("DOMException", () => new DOMException("no", "AbortError")),
+  sample("raw JSON", () => Reflect.get(JSON, "rawJSON")("12345678901234567890")),
   sample("URL", () => new URL("https://a.b/c?d=1#e")),
   sample("URLSearchParams", () => new URLSearchParams("a=1&a=2")),
   sample("Headers", () => new Headers([["a", "b"]])),

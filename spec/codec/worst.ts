@@ -237,6 +237,8 @@ export const extensions: Readonly<Record<number, Worst>> = {
   },
   52: { short: [extension(52, list([text(""), NIL, NIL, byte(0xc4, 0)]))] },
   55: { short: [extension(55, list([text(""), text("")]))] },
+  56: { short: [extension(56, list([text("1")]))] },
+  57: { short: [extension(57, list([NIL, NIL, text(""), text("")]))] },
   255: { short: [byte(0xd6, 255, 0, 0, 0, 1)] },
 };
 

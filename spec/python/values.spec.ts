@@ -1,4 +1,5 @@
 import { expect } from "bun:test";
+import { rawJSON } from "../../src/codec/types/raw-json.ts";
 import { Tensor } from "../../src/tensor/index.ts";
 import { describeValue } from "../codec/describe.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
@@ -16,6 +17,7 @@ const shared = { a: 1 };
 
 /** Values that Python returns unchanged. */
 const same: Record<string, unknown> = {
+  "raw JSON": [rawJSON("12345678901234567890"), rawJSON("-1.10e+3"), rawJSON('"\\u0041\\n é"'), shared, shared],
   plain: { id: 7, ok: true, off: false, nothing: null, missing: undefined, text: "é 😀", "odd key": [1, -5, 0.5, -0] },
   numbers: [2 ** 40, -(2 ** 53) + 1, Number.NaN, -Infinity, 1e300, 127, 128, 255, 256, 65536, -128, -129, -32769],
   bigints: [5n, 0n, -1n, 2n ** 63n, -(2n ** 63n), 2n ** 200n, -(2n ** 200n)],

@@ -15,7 +15,7 @@ const samples: [BuiltinName, object][] = [
   ["Map", new Map([[1, 2]])],
   ["Set", new Set([1])],
   ["RegExp", /a/],
-  ["boxed", Object(1)],
+  ["boxed value", Object(1)],
   ["DOMException", new DOMException("message")],
   ["Date", new Date(0)],
   ["Blob", new Blob(["text"])],

@@ -13,8 +13,6 @@ interface ObjectType {
   readonly prototypes: readonly object[];
   /** Tests an object's internal slots, ignoring its prototype. Omitted by types without internal slots. */
   isInstance?(value: object): boolean;
-  /** The methods and setters that change an instance even if it is frozen. */
-  readonly mutators?: readonly string[];
   /** Fast check that an instance has no own properties. May return false if unsure. */
   isBare?(value: object): boolean;
   /** Returns an equivalent object with no subclass or own properties, which could override the built-in getters. */
@@ -26,6 +24,23 @@ interface ObjectType {
    * `encoder.stateOf()`, and may return another type to write it with.
    */
   refine?(value: object, encoder: EncodeContext): Composite | undefined;
+}
+
+/** What the type of a built-in class declares besides its encoding. All of it is required, so that none is forgotten. */
+export interface Builtin<T extends object = object> {
+  /** Its name in the output of `explain` and `plasmid inspect`. */
+  readonly label: string;
+  /** The methods and setters that change an instance even if it is frozen. They throw in a value that reads share. */
+  readonly mutators: readonly string[];
+  /** Whether an instance can't be frozen, or would no longer work. Default: false. */
+  staysWritable?(value: T): boolean;
+  /**
+   * Lists what an instance holds besides its properties, or returns null if that can't be read. Instances are equal if
+   * their contents and properties are, and freezing one includes the objects among its contents.
+   */
+  contents(value: T): readonly unknown[] | null;
+  /** Returns the string that stands for an instance in JSON and in previews, or null if there is none. */
+  text(value: T): string | null;
 }
 
 /** An extension type for objects that contain no other values, such as a Date or a typed array. */

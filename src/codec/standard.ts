@@ -2,11 +2,12 @@ import { isSharedArrayBuffer } from "node:util/types";
 import { effectivePrototypeOf, isObjectPrototype, isRevoked, REVOKED } from "./classes/unsupported-reasons.ts";
 import { stringsExceed } from "./graph/string-bytes.ts";
 import { describe } from "./graph/unsupported-value.ts";
+import { lostPrototypeReason } from "./registry/builtin-objects.ts";
 import { isArrayPrototype } from "./registry/extras.ts";
-import { lostPrototypeReason } from "./types/builtin-objects.ts";
 import { membersOf } from "./types/collections.ts";
 import { EngineDate, writeTimestamp } from "./types/date.ts";
 import { isIndex } from "./types/property.ts";
+import { isRawJSON } from "./types/raw-json.ts";
 import * as c from "./wire/constants.ts";
 import { EncodeError } from "./wire/errors.ts";
 import { Output } from "./wire/output.ts";
@@ -103,6 +104,7 @@ export class StandardWriter {
     }
     const prototype = effectivePrototypeOf(value);
     if (prototype === null || isObjectPrototype(prototype)) {
+      if (isRawJSON(value)) this.refuse("raw JSON", "use its text: .rawJSON");
       const misplaced = lostPrototypeReason(value);
       if (misplaced !== null) this.refuse("an object of a built-in class", misplaced);
       return this.writeMembers(value, p);

@@ -4,11 +4,8 @@
 import * as types from "node:util/types";
 import { asInvalid } from "../base/arguments.ts";
 import { REDUCE } from "../codec/classes/serializers.ts";
-
-const { rawJSON, isRawJSON } = JSON as unknown as {
-  rawJSON(text: string): unknown;
-  isRawJSON(value: unknown): boolean;
-};
+import { textFormOf } from "../codec/registry/by-prototype.ts";
+import { isRawJSON, rawJSON } from "../codec/types/raw-json.ts";
 
 /** Returns the string that represents a value in JSON, if one does. */
 type StringOf = (value: unknown) => string | undefined;
@@ -97,8 +94,8 @@ function elementJson(element: unknown): unknown {
 }
 
 export function textOf(value: unknown): string | undefined {
-  const isText = typeof value === "symbol" || typeof value === "function" || value instanceof RegExp;
-  return isText ? String(value) : undefined;
+  if (typeof value === "symbol" || typeof value === "function") return String(value);
+  return typeof value === "object" && value !== null && !hasToJson(value) ? textFormOf(value) : undefined;
 }
 
 function hasToJson(value: unknown): value is { toJSON(key: string): unknown } {

@@ -1,5 +1,7 @@
 import { shortName } from "../codec/automatic/name.ts";
 import { OpaqueValue } from "../codec/index.ts";
+import { textFormOf } from "../codec/registry/by-prototype.ts";
+import { isRawJSON } from "../codec/types/raw-json.ts";
 import { SharedList, SharedMap, SharedSet } from "../collections/index.ts";
 import { addAncestor, nameOf, namesOf, standInOf, textOf } from "../collections/json.ts";
 import { isOrdinaryArray } from "../runtime/values/object-size.ts";
@@ -9,7 +11,7 @@ import { type Cell, Group, rowsOf, uniqueNames } from "./cells.ts";
 import type { Collection } from "./collections.ts";
 import { keyToJson } from "./json-keys.ts";
 import { int64Json, Scalar } from "./scalars.ts";
-import { isTemporal, opaqueFields } from "./value-text.ts";
+import { opaqueFields } from "./value-text.ts";
 import { isJson, numberJson, writeJson } from "./write-json.ts";
 
 export interface JsonOptions {
@@ -139,6 +141,7 @@ class Writer {
       return this.#container(value.length, i => this.#member(value[i]));
     }
     if (isPlain(value)) return this.#properties(value);
+    if (isRawJSON(value)) return value.rawJSON;
     if (isTable(value)) return this.#cell(rowsOf(value));
     if (value instanceof Tensor) return this.#tensor(value, 0, 0);
     const standIn = standInOf(value, this.#ancestors);
@@ -265,10 +268,9 @@ class Writer {
 /** Returns the string that represents a value in JSON, or undefined if it is not represented as a string. */
 function stringOf(value: unknown): string | undefined {
   if (typeof value === "string") return value;
-  if (typeof value !== "object" || value === null || value instanceof RegExp) return textOf(value);
+  if (typeof value !== "object" || value === null) return textOf(value);
   if (Symbol.for("plasmid.ref") in value) return String(value);
-  if (value instanceof Date || value instanceof URL || isTemporal(value)) return (value as Date).toJSON() ?? undefined;
-  return undefined;
+  return textFormOf(value);
 }
 
 function isPlain(value: unknown): boolean {

@@ -39,11 +39,6 @@ export function primitiveText(value: unknown): string {
   return Object.is(value, -0) ? "-0" : String(value);
 }
 
-/** Whether the value is of one of Temporal's classes. Their `toString` is exact, but inspectors don't use it. */
-export function isTemporal(value: object): boolean {
-  return Object.prototype.toString.call(value).startsWith("[object Temporal.");
-}
-
 /** Returns the element at a row-major position, whatever the tensor's strides are. */
 export function elementAt({ data, shape, strides }: Tensor, position: number): number | bigint {
   let offset = 0;

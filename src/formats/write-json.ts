@@ -1,8 +1,7 @@
+import { rawJSON } from "../codec/types/raw-json.ts";
 import { SharedList } from "../collections/index.ts";
 import { isOrdinaryArray } from "../runtime/values/object-size.ts";
 import { MAX_JSON_DIGITS } from "./json-parser.ts";
-
-const { rawJSON } = JSON as unknown as { rawJSON(text: string): unknown };
 
 const BIGINT_LIMIT = 10n ** BigInt(MAX_JSON_DIGITS);
 

@@ -118,7 +118,7 @@ describe("what travels by its export", () => {
         true,
       ]);
     }
-    expect([Object.isFrozen(Role.ADMIN), Object.isFrozen(app.Color.RED)]).toEqual([true, true]);
+    expect(() => Object.assign(Role.ADMIN, { name: "other" })).toThrow(TypeError);
   });
 });
 
@@ -291,7 +291,7 @@ describe("constants", () => {
 
   test("also in a registered class, without any option", () => {
     class Level {
-      static LOW = new Level();
+      static LOW = Object.freeze(new Level());
       n = 1;
     }
     register("Level", Level);
@@ -327,8 +327,8 @@ describe("constants", () => {
   });
 
   test("an edit by a process that only passes the hint on is kept", () => {
-    const opaque = decode(write(Role.GUEST), { unknown: "keep" }) as OpaqueValue;
-    (opaque.parts as unknown[])[opaque.parts.indexOf("guest")] = "edited";
+    const opaque = decode(write(Role.ADMIN), { unknown: "keep" }) as OpaqueValue;
+    (opaque.parts as unknown[])[opaque.parts.indexOf("admin")] = "edited";
     expect((decode(encode(opaque), AUTOMATIC) as app.Role).name).toBe("edited");
   });
 

@@ -108,6 +108,23 @@ describe("a class whose copies would not work", () => {
     expect(await refusalOf(() => new type())).toContain(reason);
   });
 
+  test.each([
+    ["a getter", "Object.defineProperty(this, 'size', { get: () => 1 })", "own getters"],
+    ["a hidden getter", "this.__defineGetter__(Symbol.for('size'), () => 1)", "own getters"],
+    ["a setter", "this.__defineSetter__('other', () => {})", "own getters"],
+    ["a Proxy", "this.data.list[0] = new Proxy({}, {})", "holds a Proxy"],
+  ])("is refused in any order if it has %s, and others of its class are not", (_, change, reason) => {
+    for (const isFirst of [true, false]) {
+      const type = registered(`class C { size = 0; data = { list: [] }; constructor(isOdd) { if (isOdd) ${change} } }`);
+      if (!isFirst) encode(Array.from({ length: 300 }, () => new type()));
+      expect(encodeError(new type(true)).message).toContain(reason);
+      const list = Array.from({ length: 300 }, (_, i) => new type(i === 150));
+      expect(encodeError(list).path).toBe("$[150]");
+      expect(() => SharedList.from(list)).toThrow(reason);
+      expect(round(new type())).toEqual(new type());
+    }
+  });
+
   test("is refused if only a later instance is a Proxy of its constructor", () => {
     const type = registered("class C { constructor(isLive) { if (isLive) return new Proxy(this, {}) } }");
     expect(encodeError([...Array.from({ length: 300 }, () => new type()), new type(true)]).path).toBe("$[300]");

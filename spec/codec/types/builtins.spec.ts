@@ -1,8 +1,8 @@
 import { describe, expect, test } from "bun:test";
 import { setTimeout } from "node:timers/promises";
 import { decode, encode, encodeAsync } from "../../../src/codec/index.ts";
-import { objectTypes } from "../../../src/codec/registry/by-prototype.ts";
-import { isOrdinaryObject, lostPrototypeReason } from "../../../src/codec/types/builtin-objects.ts";
+import { isOrdinaryObject, lostPrototypeReason } from "../../../src/codec/registry/builtin-objects.ts";
+import { builtinTypes } from "../../../src/codec/registry/by-prototype.ts";
 import { encodeError } from "../refused.ts";
 import { expectSame } from "../same.ts";
 
@@ -30,6 +30,7 @@ const builtins: Readonly<Record<string, () => object>> = {
   CompileError: () => new WebAssembly.CompileError("no"),
   LinkError: () => new WebAssembly.LinkError("no"),
   RuntimeError: () => new WebAssembly.RuntimeError("no"),
+  SuspendError: () => new (Reflect.get(WebAssembly, "SuspendError"))("no"),
   RangeError: () => new RangeError("no"),
   ReferenceError: () => new ReferenceError("no"),
   SyntaxError: () => new SyntaxError("no"),
@@ -91,7 +92,7 @@ const owned: Readonly<Record<string, object>> = {
 const encodeAll = (value: unknown) => encode(value, { shared: [] });
 
 test("these tests cover exactly the built-in classes that the codec supports", () => {
-  const names = objectTypes.flatMap(({ isInstance, prototypes }) =>
+  const names = builtinTypes.flatMap(({ isInstance, prototypes }) =>
     isInstance === undefined ? [] : prototypes.map(prototype => prototype.constructor.name),
   );
   expect(names.toSorted()).toEqual(Object.keys(builtins).toSorted());

@@ -4,9 +4,10 @@ import { padCells } from "../../base/text/table.ts";
 import { shortName } from "../../codec/automatic/name.ts";
 import { OpaqueName, OpaqueValue } from "../../codec/index.ts";
 import { keptClassOf } from "../../codec/inspect/kept-names.ts";
+import { textFormOf } from "../../codec/registry/by-prototype.ts";
 import { isTable } from "../../formats/arrow.ts";
 import { type Group, rowsOf } from "../../formats/cells.ts";
-import { cellText, elementAt, isTemporal, opaqueFields, primitiveText } from "../../formats/value-text.ts";
+import { cellText, elementAt, opaqueFields, primitiveText } from "../../formats/value-text.ts";
 import { inspect as inspectNatively, stringWidth } from "../../runtime/values/values.ts";
 import { Tensor } from "../../tensor/index.ts";
 
@@ -76,7 +77,9 @@ function inspectHook(this: object, depth: number, options: InspectOptions): unkn
   showKeptClass(this);
   // On Bun, Node's `inspect` would show a Blob or Headers as empty.
   if (this instanceof Blob || this instanceof Headers) return inspectNatively(this);
-  return isTemporal(this) ? `${Reflect.get(this, Symbol.toStringTag)} ${this}` : this;
+  // The classes that have a tag, such as those of Temporal, would be shown as empty or as a list of their getters.
+  const text = Symbol.toStringTag in this ? textFormOf(this) : undefined;
+  return text === undefined ? this : `${Reflect.get(this, Symbol.toStringTag)} ${text}`;
 }
 
 /** Gives an error or other built-in object an empty subclass with the name of its writer's, for `inspect` to print. */

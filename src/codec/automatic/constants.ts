@@ -1,5 +1,5 @@
 // Constants such as `Role.ADMIN`, which programs compare by identity. A message has a copy, as for any instance, and a
-// hint. The reader takes its own constant instead only if that equals the copy, so no data is lost.
+// hint. `registry/own-constants.ts` decides whether the reader takes its own constant instead.
 
 import { attempt } from "../../base/attempt.ts";
 import type { Name } from "../classes/callable.ts";
@@ -12,8 +12,6 @@ export interface Constant {
   readonly key?: string;
   /** Its automatic name, if only a module holds it. */
   readonly name?: Name;
-  /** Whether its class has other constants too. */
-  readonly isEnumMember?: boolean;
 }
 
 /** By prototype. Null for a class that has none. */
@@ -38,10 +36,9 @@ function findStatics(value: object, prototype: object): WeakMap<object, Constant
       const member = staticOf(value, key);
       if (member !== undefined && !keys.has(member)) keys.set(member, key);
     }
-  const isEnumMember = keys.size > 1;
   // A single `static instance` or `static current` is a variable.
-  const fixed = [...keys].filter(([member, key]) => isEnumMember || isCapitalized(key) || Object.isFrozen(member));
-  const found = new WeakMap(fixed.map(([member, key]) => [member, { key, isEnumMember }]));
+  const fixed = [...keys].filter(([member, key]) => keys.size > 1 || isCapitalized(key) || Object.isFrozen(member));
+  const found = new WeakMap(fixed.map(([member, key]) => [member, { key }]));
   constants.set(prototype, fixed.length === 0 ? null : found);
   return found;
 }

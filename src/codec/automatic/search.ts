@@ -3,4 +3,3 @@ export { constantsWith, functionsWith, updateIndex } from "./exports.ts";
 export { findLoaded, findOrImport, importAdvice, versionReason } from "./importing.ts";
 export { isBuilder } from "./members.ts";
 export { nameFor, namelessReason } from "./naming.ts";
-export { sentinelsOf } from "./sentinels.ts";

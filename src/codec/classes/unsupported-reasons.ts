@@ -143,6 +143,9 @@ function hasNativeMethod(prototype: object): boolean {
   });
 }
 
+/** Spares each instance the descriptor of `ownConstructor`. */
+const ownClasses = new WeakMap<object, Callable & { prototype?: unknown }>();
+
 /**
  * Returns the class that `value` is a direct instance of. If the class's prototype was replaced by an object literal,
  * it has no `constructor`, and the class is found only if it is registered or exported.
@@ -150,8 +153,10 @@ function hasNativeMethod(prototype: object): boolean {
 export function constructorOf(value: object): Callable | undefined {
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (prototype === null) return undefined;
-  const ctor = ownConstructor(prototype);
+  const known = ownClasses.get(prototype);
+  const ctor = known !== undefined && known === prototype.constructor ? known : ownConstructor(prototype);
   const own = ctor?.prototype === prototype ? ctor : undefined;
+  if (own !== known && own !== undefined) ownClasses.set(prototype, own);
   if (own !== undefined && nameOf(own) !== undefined) return own;
   return registeredClass(prototype) ?? adoptedClass(prototype) ?? own;
 }

@@ -5,7 +5,7 @@ import type { DecodeContext, FunctionLister } from "../context.ts";
 import type { Composite } from "../extension.ts";
 import { MAX_KNOWN_KEYS } from "../jit/shape-code.ts";
 import { gainedMembersReason } from "../registry/private-state.ts";
-import { matchContents } from "../registry/same-contents.ts";
+import { hasSameContents } from "../registry/same-contents.ts";
 import { everySecond } from "../shapes/keys.ts";
 import { ReadShape } from "../shapes/read-shapes.ts";
 import { addShape, hashPrefix, isFrequent, ROOT } from "../shapes/shape-tree.ts";
@@ -181,7 +181,7 @@ export abstract class CompositeReader extends ObjectReader implements DecodeCont
 
   /** @internal */
   isSame(decoded: object, existing: object, listFunctions: FunctionLister): boolean {
-    return matchContents(decoded, existing, listFunctions) !== null;
+    return hasSameContents(decoded, existing, { listFunctions });
   }
 
   /** @internal */

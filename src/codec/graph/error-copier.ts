@@ -15,6 +15,7 @@ import {
 } from "../registry/hints.ts";
 import { copyReason } from "../registry/instance-checks.ts";
 import { emptyErrorLike, inheritedKeys, isOrigin } from "../types/error.ts";
+import { isRawJSON } from "../types/raw-json.ts";
 import { OriginalJson, toJsonOf } from "./original-json.ts";
 import { describe } from "./unsupported-value.ts";
 import { isReference } from "./walk.ts";
@@ -169,7 +170,7 @@ function emptyContainerLike(value: object): object | undefined {
   if (Array.isArray(value)) return [];
   if (value instanceof Map || isMap(value)) return new Map();
   if (value instanceof Set || isSet(value)) return new Set();
-  return nativeAncestor(value) === null ? {} : undefined;
+  return nativeAncestor(value) === null && !isRawJSON(value) ? {} : undefined;
 }
 
 /** Returns the keys to copy: the error's own, plus inherited ones that the copy lacks, such as a `status` getter. */

@@ -40,19 +40,25 @@ export function explainUnsupported(
   const reason =
     found?.reason ?? unsupportedReason(value, encoder) ?? "it changes while it is read; encode a copy of it";
   const options = cause === undefined ? undefined : { cause };
-  const advice = found?.holder && attempt(() => holderAdvice(found.holder!, value));
-  const error = new EncodeError(`${describe(value)} can't be encoded: ${advice ?? ""}${reason}`, path, options);
+  const advice = found?.holder && attempt(() => holderAdvice(found.holder!, value, reason));
+  const error = new EncodeError(`${describe(value)} can't be encoded: ${advice ?? reason}`, path, options);
   if (found?.isRepairable === true) repairableErrors.add(error);
   if (found === null) removedValueErrors.add(error);
   return error;
 }
 
 /** Advises on an instance with an automatic name if its user probably has no control over the refused part. */
-function holderAdvice(holder: object, part: unknown): string | undefined {
+function holderAdvice(holder: object, part: unknown, reason: string): string | undefined {
   const type = constructorOf(holder)!;
-  const convert = conversionAdvice(holder);
-  if (convert === "" && typeof part !== "symbol" && !knownNameOf(type)!.isInLibrary) return undefined;
-  return `it belongs to an instance of ${shortName(knownNameOf(type)!)}; ${convert}copy the data that you need from that to a plain object, or call registerSerializer(${type.name || "value.constructor"}, …) on both sides. As for this part, `;
+  const { isInLibrary } = knownNameOf(type)!;
+  const convert = conversionAdvice(holder).replace(
+    "toJSON();",
+    "toJSON(), as JSON.parse(JSON.stringify(value)) does throughout;",
+  );
+  if (convert === "" && typeof part !== "symbol" && !isInLibrary) return undefined;
+  // Only the library could choose another symbol.
+  const own = typeof part === "symbol" && isInLibrary ? reason.split(";")[0] : reason;
+  return `it belongs to an instance of ${shortName(knownNameOf(type)!)}; ${convert}copy the data that you need from that to a plain object, or call registerSerializer(${type.name || "value.constructor"}, …) on both sides. As for this part, ${own}`;
 }
 
 /** Errors whose unsupported value was reached through a non-enumerable property or an error of an unregistered class. */
@@ -126,7 +132,7 @@ interface Found {
   readonly path: string;
   readonly reason: string | null;
   readonly isRepairable: boolean;
-  /** The outermost instance with an automatic name that contains the value. */
+  /** The outermost instance with an automatic name that contains the value, preferably a library's. */
   readonly holder: object | undefined;
 }
 
@@ -139,8 +145,7 @@ function findUnsupported(encoder: EncodeContext, root: unknown): Found | null {
   return attempt(() => search(encoder, root)) ?? null;
 }
 
-const LATE_BUFFER =
-  "an earlier view has written its bytes without its class, lock or properties; put it before its views";
+const LATE_BUFFER = "an earlier view has written its bytes without its class or properties; put it before its views";
 
 function search(encoder: EncodeContext, root: unknown): Found | null {
   const seen = new Set<unknown>();
@@ -168,7 +173,8 @@ function foundAt(walk: Walk, encoder: EncodeContext, reason: string | null = nul
   const { value, parents } = walk;
   const isRepairable =
     mayBeCopied(value) || parents.some(parent => hiddenKeyOf(parent) !== undefined || mayBeCopied(parent.object));
-  const holder = parents.find(({ object }) => isExportedInstance(object, encoder))?.object;
+  const holders = parents.map(({ object }) => object).filter(object => isExportedInstance(object, encoder));
+  const holder = holders.find(object => knownNameOf(constructorOf(object)!)!.isInLibrary) ?? holders[0];
   return { value, path: walk.path(), reason, isRepairable, holder };
 }
 

@@ -11,13 +11,13 @@ import { mayPackArray, writePackedArray, writePackedMap, writePackedSet } from "
 import { prefetch, writeList } from "../packed/list.ts";
 import type { OpenRows } from "../packed/open-rows.ts";
 import { MIN_VIEWS, writeViews } from "../packed/views.ts";
+import { isOrdinaryMember, ordinaryEntries } from "../registry/builtin-objects.ts";
 import { baseTypeOf } from "../registry/by-prototype.ts";
 import { isPlain, isPlainArray, typeOf } from "../registry/select.ts";
 import { everySecond } from "../shapes/keys.ts";
 import type { WrittenShape } from "../shapes/shape-cache.ts";
 import { kindAmong, PLAIN, WrittenShapes } from "../shapes/written-shapes.ts";
 import { BackReferenceWriter } from "../tables/back-reference-writer.ts";
-import { isOrdinaryMember, ordinaryEntries } from "../types/builtin-objects.ts";
 import { sizeOfMap } from "../types/collections.ts";
 import { hasAccessors } from "../types/property.ts";
 import { writeBigInt, writeSymbol } from "../types/scalars.ts";

@@ -1,5 +1,5 @@
 import { ELEMENT_BYTES, viewName } from "../buffers/typed-array.ts";
-import { classNameOf, compositeOf } from "../registry/by-code.ts";
+import { compositeOf, labelOf } from "../registry/by-code.ts";
 import { bigIntFromBytes } from "../types/scalars.ts";
 import * as c from "../wire/constants.ts";
 import { elementStep, memberStep, type Step } from "../wire/path.ts";
@@ -9,7 +9,7 @@ import type { Tables } from "./tables.ts";
 /** How a part of a value was encoded; see `ExplainedPart.how`. */
 export type How = "copied" | "shared" | "reducer" | "code" | "reference" | "again";
 
-/** Labels and encodings of extension types. A registered type that is not listed is labelled with its class name. */
+/** Labels and encodings of the extension codes for which the label of a built-in type is missing or not enough. */
 const EXTENSIONS: ReadonlyMap<number, readonly [name: string, how?: How]> = new Map([
   [c.EXT_CONSTANT, ["constant"]],
   [c.EXT_BIGINT, ["bigint"]],
@@ -28,10 +28,7 @@ const EXTENSIONS: ReadonlyMap<number, readonly [name: string, how?: How]> = new 
   [c.EXT_TUPLES, ["tuples, by column"]],
   [c.EXT_SPLIT, ["split list"]],
   [c.EXT_INVALID_DATE, ["invalid Date"]],
-  [c.EXT_BUFFER, ["ArrayBuffer"]],
   [c.EXT_OUT_OF_BAND, ["buffer", "shared"]],
-  [c.EXT_VIEW, ["view"]],
-  [c.EXT_INLINE_VIEW, ["view"]],
   [c.EXT_NULL_OBJECT, ["object without prototype"]],
   [c.EXT_SPARSE_ARRAY, ["sparse array"]],
   [c.EXT_PACKED_ARRAY, ["array"]],
@@ -39,24 +36,15 @@ const EXTENSIONS: ReadonlyMap<number, readonly [name: string, how?: How]> = new 
   [c.EXT_PACKED_SET, ["Set"]],
   [c.EXT_NAMED, ["name of a class or function", "reference"]],
   [c.EXT_INSTANCE, ["instance"]],
-  [c.EXT_ERROR, ["Error"]],
-  [c.EXT_BOXED, ["boxed value"]],
   [c.EXT_RESIZABLE, ["resizable ArrayBuffer"]],
   [c.EXT_TRACKING_VIEW, ["view that tracks its length"]],
   [c.EXT_SHARED, ["SharedArrayBuffer", "shared"]],
-  [c.EXT_URL, ["URL"]],
-  [c.EXT_SEARCH_PARAMS, ["URLSearchParams"]],
-  [c.EXT_HEADERS, ["Headers"]],
-  [c.EXT_TEMPORAL, ["Temporal"]],
-  [c.EXT_BLOB, ["Blob"]],
-  [c.EXT_DOM_EXCEPTION, ["DOMException"]],
   [c.EXT_REDUCED, ["reduce result", "reducer"]],
   [c.EXT_SERIALIZED, ["serializer result", "reducer"]],
   [c.EXT_FUNCTION, ["function or class", "code"]],
   [c.EXT_ENVIRONMENT, ["captured scope", "code"]],
   [c.EXT_BINDINGS, ["captured values", "code"]],
   [c.EXT_BUILTIN, ["name of a builtin", "code"]],
-  [c.EXT_TIMESTAMP, ["Date"]],
 ] as [number, [string, How?]][]);
 
 export interface Item {
@@ -148,7 +136,7 @@ function readExtension(bytes: Bytes, size: number, code: number, tables: Tables 
     return leaf("string, repeated", quote(value), value, "again");
   }
   const [name, how = "copied"] = EXTENSIONS.get(code) ?? [
-    classNameOf(code) ?? `unknown extension type ${code < 0x80 ? code : code - 0x100}`,
+    labelOf(code) ?? `unknown extension type ${code < 0x80 ? code : code - 0x100}`,
   ];
   const item = readPayload(bytes, size, code, name, how);
   if (item.count === 0 && item.end < 0) bytes.p = end;

@@ -1,6 +1,6 @@
 import { hasNoExtraKeys, sizeIn, summaryOf } from "../../runtime/values/object-size.ts";
 import type { ValueEncoder } from "../context.ts";
-import { BUILTIN, ordinarySize } from "../types/builtin-objects.ts";
+import { BUILTIN, ordinarySize } from "../registry/builtin-objects.ts";
 import * as c from "../wire/constants.ts";
 import { encodeFixstr, makeCode, quoteKeys } from "./code.ts";
 

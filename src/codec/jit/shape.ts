@@ -1,5 +1,5 @@
 import { hasNoExtraKeys, shallowSizeOf } from "../../runtime/values/object-size.ts";
-import { BUILTIN, ordinarySize } from "../types/builtin-objects.ts";
+import { BUILTIN, ordinarySize } from "../registry/builtin-objects.ts";
 import { areSparse, setProperty } from "../types/property.ts";
 import { REFERENCE_MARK } from "../wire/constants.ts";
 import { makeCode, memoized, quoteKeys } from "./code.ts";

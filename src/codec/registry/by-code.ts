@@ -1,18 +1,18 @@
 import type { Composite, Leaf, PayloadReader } from "../extension.ts";
+import { nullObject } from "../types/collections.ts";
 import { reduced, serialized } from "../types/custom.ts";
 import { instance } from "../types/instance.ts";
 import { named } from "../types/named.ts";
 import { scalarReaders } from "../types/scalars.ts";
 import { sparseArray } from "../types/sparse-array.ts";
 import * as c from "../wire/constants.ts";
-import { objectTypes, typeByPrototype } from "./by-prototype.ts";
+import { builtinTypes, typeByPrototype } from "./by-prototype.ts";
 import { withExtras } from "./with-extras.ts";
 
-/** `objectTypes`, plus the types that are not selected by prototype. */
-const types = [...objectTypes, named, sparseArray, withExtras, instance, reduced, serialized] as unknown as readonly (
-  | Leaf
-  | Composite
-)[];
+const types: readonly (Leaf | Composite)[] = [
+  ...builtinTypes,
+  ...[nullObject, named, sparseArray, withExtras, instance, reduced, serialized],
+];
 
 /** Payload readers by extension code, 0 to 255. Negative codes occupy the upper half. */
 export const readerByCode: readonly (PayloadReader | undefined)[] = byCode([
@@ -25,10 +25,9 @@ export const compositeByCode: (Composite | undefined)[] = byCode(
   types.filter(type => type.kind === "composite").map(type => [type.code, type]),
 );
 
-/** Returns the name of the class that an extension code stands for, or undefined if no class is registered for it. */
-export function classNameOf(code: number): string | undefined {
-  const type = objectTypes.find(type => (type.kind === "leaf" ? type.readers.has(code) : type.code === code));
-  return type?.prototypes[0]?.constructor.name;
+/** Returns the label of the built-in class that an extension code stands for, if any. */
+export function labelOf(code: number): string | undefined {
+  return builtinTypes.find(type => (type.kind === "leaf" ? type.readers.has(code) : type.code === code))?.label;
 }
 
 function byCode<T>(entries: readonly (readonly [number, T])[]): (T | undefined)[] {

@@ -2,42 +2,28 @@ import { isHeadersLazy } from "../../runtime/values/native-class.ts";
 import { globalClass, isEngineClass } from "../classes/intrinsics.ts";
 import { OpaqueValue } from "../classes/opaque.ts";
 import { effectivePrototypeOf, isObjectPrototype, ownConstructor } from "../classes/unsupported-reasons.ts";
-import type { Composite, Leaf } from "../extension.ts";
+import type { Builtin, Composite, Leaf } from "../extension.ts";
 import { blob } from "../types/blob.ts";
 import { boxed } from "../types/boxed.ts";
 import { map, nullObject, set } from "../types/collections.ts";
 import { date, replacesDate } from "../types/date.ts";
-import { domException, error, isCodedPrototype } from "../types/error.ts";
+import { domException, error, isCodedPrototype, quotaError } from "../types/error.ts";
 import { instance } from "../types/instance.ts";
 import { opaqueName } from "../types/named.ts";
 import { opaqueType } from "../types/opaque.ts";
+import { isRawJSON, rawJson } from "../types/raw-json.ts";
 import { regexp } from "../types/regexp.ts";
 import { temporal } from "../types/temporal.ts";
 import { arrayBuffer, gathered, loneView, sharedBuffer, view } from "../types/views.ts";
 import { headers, searchParams, url } from "../types/web.ts";
 
-/** The types that are selected by an object's prototype. Register a new type here. */
-export const objectTypes = [
-  date,
-  arrayBuffer,
-  sharedBuffer,
-  view,
-  loneView,
-  gathered,
-  opaqueName,
-  map,
-  set,
-  nullObject,
-  regexp,
-  boxed,
-  error,
-  url,
-  searchParams,
-  headers,
-  blob,
-  domException,
-  temporal,
-] as unknown as readonly (Leaf | Composite)[];
+type BuiltinType = (Leaf | Composite) & Builtin;
+
+/** The types of the built-in classes. Register a new one here. */
+export const builtinTypes: readonly BuiltinType[] = [
+  ...[date, arrayBuffer, sharedBuffer, view, map, set, regexp, boxed, rawJson, temporal],
+  ...[error, domException, quotaError, url, searchParams, headers, blob],
+];
 
 export const typeByPrototype: Map<object, Leaf | Composite> = new Map();
 
@@ -52,7 +38,8 @@ function addType(type: Leaf | Composite): void {
 }
 
 let lacksHeaders = isHeadersLazy;
-for (const type of objectTypes) if (type !== (headers as unknown) || !lacksHeaders) addType(type);
+for (const type of [...builtinTypes, loneView, gathered, opaqueName])
+  if (type !== (headers as unknown) || !lacksHeaders) addType(type);
 
 /** Registers the Headers type, which is loaded lazily on some runtimes, if this prototype may need it. */
 function addTypesFor(prototype: object): void {
@@ -98,7 +85,7 @@ export function isPrototypeOfType(prototype: object, type: Leaf | Composite): bo
 export function baseTypeOf(value: object): Leaf | Composite | null {
   if (Array.isArray(value)) return null;
   const prototype = effectivePrototypeOf(value);
-  if (prototype === null) return nullObject as Composite;
+  if (prototype === null) return isRawJSON(value) ? rawJson : nullObject;
   if (isObjectPrototype(prototype)) return null;
   if (prototype === OpaqueValue.prototype) return opaqueType(value as OpaqueValue);
   let at: object | null = prototype;
@@ -107,6 +94,17 @@ export function baseTypeOf(value: object): Leaf | Composite | null {
     if (type !== undefined) return type;
   }
   return instance as unknown as Composite;
+}
+
+/** Like `baseTypeOf`, but only for an instance of a built-in class or its subclasses. */
+export function builtinTypeOf(value: object): BuiltinType | null {
+  const type = baseTypeOf(value);
+  return type !== null && "label" in type ? (type as BuiltinType) : null;
+}
+
+/** Returns the string that stands for an instance of a built-in class in JSON and in previews, if there is one. */
+export function textFormOf(value: object): string | undefined {
+  return builtinTypeOf(value)?.text(value) ?? undefined;
 }
 
 /** Returns the nearest prototype in the chain that is Array's or has an extension type, or null. */

@@ -12,7 +12,7 @@ import { nameOf } from "../classes/names.ts";
 import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
 import { constructorOf, ownConstructor } from "../classes/unsupported-reasons.ts";
 import type { TypeOptions } from "../context.ts";
-import type { Composite, Leaf } from "../extension.ts";
+import type { Builtin, Composite, Leaf } from "../extension.ts";
 import { inheritedKeys, isPlainError } from "../types/error.ts";
 import { instance } from "../types/instance.ts";
 import { hasAccessors, indexCount, isGuard } from "../types/property.ts";
@@ -169,7 +169,8 @@ function allExtraKeys(value: object, base: Leaf | Composite | null): (string | s
   let keys = Reflect.ownKeys(value);
   if (Array.isArray(value)) return keys.slice(indexCount(keys)).filter(key => key !== "length");
   if (types.isTypedArray(value)) return keys.slice(indexCount(keys));
-  if (base?.mutators !== undefined) keys = keys.filter(key => !isGuard(value, key, base.mutators!));
+  const mutators = (base as Partial<Builtin> | null)?.mutators;
+  if (mutators?.length) keys = keys.filter(key => !isGuard(value, key, mutators));
   if (base?.owns !== undefined) return keys.filter(key => base.owns?.(value, key) !== true);
   if (base !== null && base.prototypes.length > 0) return keys;
   // An `arguments` object is written as a plain object with index keys, without its non-enumerable properties.

@@ -1,4 +1,4 @@
-// Decides whether an instance works if it is restored from its properties. What takes time is done once for each class.
+// Decides whether an instance works if it is restored from its properties. The answer depends on no other instance.
 
 import { isProxy } from "node:util/types";
 import { attempt } from "../../base/attempt.ts";
@@ -7,19 +7,18 @@ import { engineClassName } from "../classes/engine-classes.ts";
 import { nameOf } from "../classes/names.ts";
 import { nativeAncestor, rebuildAdvice } from "../classes/unsupported-reasons.ts";
 import { hasAccessors } from "../types/property.ts";
-import { constructedProxyReason, disposalReason, type Sentinel, sentinelReason, sentinelsOf } from "./outside-state.ts";
-import { hiddenStateReason, instanceStateReason } from "./private-state.ts";
+import { constructedProxyReason, disposalReason, sentinelReason } from "./outside-state.ts";
+import { hasLookingGetters, heldProxyReason, hiddenStateReason, weakStateReason } from "./private-state.ts";
+import type { Sentinel } from "./sentinels.ts";
 
-/** What the first instance of a class has shown. */
+/** What holds for all instances of a class. */
 interface Findings {
   /** Why all instances are refused. */
   readonly refusal: string | null;
   /** Whether instances need no other check, like errors and the runtime's own classes. */
   readonly isExempt: boolean;
-  /** Why instances are refused unless the class is registered. */
-  readonly disposal: string | null;
-  /** Whether it was refused for its own properties, so that those of each instance are checked. */
-  readonly checksEach: boolean;
+  /** Whether an instance without properties has its state elsewhere. */
+  readonly looksUp: boolean;
   /** Undefined until an instance is written under an automatic name. */
   sentinels?: readonly Sentinel[];
 }
@@ -30,14 +29,15 @@ const findings = new WeakMap<Callable, Findings>();
 export function copyReason(value: object, type: Callable, isRegistered: boolean, code: boolean): string | null {
   const found = findings.get(type) ?? examine(value, type);
   if (found.refusal !== null || found.isExempt) return found.refusal;
-  const reason =
-    (isProxy(value) ? constructedProxyReason(value, type) : null) ??
-    (found.checksEach ? propertiesReason(value, code) : null);
+  if (found.looksUp && Object.keys(value).length === 0) return weakStateReason(value);
+  const reason = isProxy(value) ? constructedProxyReason(value, type) : propertiesReason(value, code);
   // The remaining signs prove nothing, so `register` overrules them.
   if (reason !== null || isRegistered) return reason;
+  const disposal = disposalReason(value);
   // With `code`, a sentinel is a captured variable, which keeps its identity.
-  if (found.disposal !== null || code) return found.disposal;
-  found.sentinels ??= attempt(() => sentinelsOf(type)) ?? [];
+  if (disposal !== null || code) return disposal;
+  found.sentinels ??=
+    attempt(() => (require("./sentinels.ts") as typeof import("./sentinels.ts")).sentinelsOf(type)) ?? [];
   return found.sentinels.length === 0 ? null : sentinelReason(value, found.sentinels);
 }
 
@@ -46,8 +46,7 @@ function examine(value: object, type: Callable): Findings {
   const found = {
     refusal: isKnown ? null : (attempt(() => hiddenStateReason(value, type)) ?? null),
     isExempt: isKnown || value instanceof Error,
-    disposal: attempt(() => disposalReason(value)) ?? null,
-    checksEach: propertiesReason(value, false) !== null,
+    looksUp: attempt(() => hasLookingGetters(value)) === true,
   };
   findings.set(type, found);
   return found;
@@ -55,7 +54,6 @@ function examine(value: object, type: Callable): Findings {
 
 function propertiesReason(value: object, code: boolean): string | null {
   // State libraries track an instance with getters.
-  const hasGetters = !code && nativeAncestor(value) === null && attempt(() => hasAccessors(value));
-  if (hasGetters) return `its own getters would keep their current values in a copy; ${rebuildAdvice(value)}`;
-  return attempt(() => instanceStateReason(value)) ?? null;
+  if (code || nativeAncestor(value) !== null || !hasAccessors(value)) return heldProxyReason(value);
+  return `its own getters would keep their current values in a copy; ${rebuildAdvice(value)}`;
 }

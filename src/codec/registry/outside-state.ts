@@ -1,19 +1,17 @@
 // Signs that an instance depends on something which only its own process has.
 
 import { isNative } from "../../runtime/values/is-native.ts";
-import { search } from "../automatic/load.ts";
-import type { Sentinel } from "../automatic/sentinels.ts";
 import type { Callable } from "../classes/callable.ts";
+import { isObject } from "../classes/intrinsics.ts";
 import { ownConstructor, rebuildAdvice } from "../classes/unsupported-reasons.ts";
-import { ownMethodsOf } from "./private-state.ts";
-
-export type { Sentinel };
+import type { Sentinel } from "./sentinels.ts";
 
 const DISPOSALS = [Symbol.dispose, Symbol.asyncDispose] as const;
 const OR_REGISTER = "if copies do work, register() its class on both sides";
 
 /** Explains that an instance has a method that releases a resource, such as a descriptor or WebAssembly's memory. */
 export function disposalReason(value: object): string | null {
+  if (!("dispose" in value || "free" in value || Symbol.dispose in value || Symbol.asyncDispose in value)) return null;
   // An allocator's `free` takes what it frees.
   const key =
     [...DISPOSALS, "dispose"].find(key => methodOf(value, key) !== undefined) ??
@@ -66,18 +64,9 @@ function findProxyConstructor(type: Callable): boolean {
   return mayReturnProxy(type) || constructsProxy(Object.getPrototypeOf(type));
 }
 
-/** Finds the sentinels of a class with an automatic name. */
-export function sentinelsOf(type: Callable): Sentinel[] {
-  return search().sentinelsOf(type, ownMethodsOf(type.prototype), usesOuter);
-}
-
 export function sentinelReason(value: object, sentinels: readonly Sentinel[]): string | null {
-  const held = sentinels.find(({ key, resembles }) => resembles(Object.getOwnPropertyDescriptor(value, key)?.value));
+  const partAt = (key: string): unknown => Object.getOwnPropertyDescriptor(value, key)?.value;
+  const held = sentinels.find(({ key, resembles }) => isObject(partAt(key)) && resembles(partAt(key) as object));
   if (held === undefined) return null;
   return `its property ${held.key} seems to be the object ${held.name} of its module, and its methods would not recognize a copy of that; ${rebuildAdvice(value)}; ${OR_REGISTER}`;
-}
-
-function usesOuter(method: Callable, name: string): boolean {
-  const { sourceOf } = require("../functions/source.ts") as typeof import("../functions/source.ts");
-  return sourceOf(method).free.includes(name);
 }

@@ -1,40 +1,106 @@
-// Decides whether a reader gets its own constant in place of the copy in a message.
+// Decides whether a reader gets its own constant in place of the copy in a message, and protects that from its readers.
 
+import { isProxy } from "node:util/types";
 import { isSameKind, staticOf } from "../automatic/constants.ts";
-import { isOneOfSeveral } from "../automatic/enums.ts";
+import { isConstant, isOneOfSeveral } from "../automatic/enums.ts";
 import { loadedValue } from "../automatic/resolve.ts";
-import { nativeAncestor } from "../classes/unsupported-reasons.ts";
+import { customOf } from "../classes/serializers.ts";
 import type { DecodeContext } from "../context.ts";
 import { markForeign } from "../types/custom.ts";
-import { deepFreeze, freezeConstant, hasOwnClass } from "./freeze.ts";
-import { matchContents } from "./same-contents.ts";
+import { builtinTypeOf } from "./by-prototype.ts";
+import { addGuards, hasOwnClass, isRef, staysWritable, walk } from "./freeze.ts";
+import { methodsOf } from "./private-state.ts";
+import { countedKeys, hasNativeState, hasSameContents } from "./same-contents.ts";
 
-/** Returns this process's own constant for a copy, deeply frozen, or else the copy. */
+type Key = string | symbol;
+
+/** The objects that reads have frozen deeply, and whether their program had frozen them before. */
+const wasFrozen = new WeakMap<object, boolean>();
+
+const isFrozenByProgram = (object: object): boolean => wasFrozen.get(object) ?? Object.isFrozen(object);
+
+const dataAt = (object: object, key: Key): unknown => Object.getOwnPropertyDescriptor(object, key)?.value;
+
+const memos = new WeakMap<object, Set<Key>>();
+
+/** Returns the keys of the data that an object has. A memo is none: what a getter assigns, or a method with `??=` or `||=`. */
+function dataKeysOf(object: object, keys: readonly Key[]): Key[] {
+  const skipped = memos.getOrInsertComputed(Object.getPrototypeOf(object), prototype => {
+    const assigned = (text: string) => text.matchAll(text.startsWith("get ") ? ASSIGNED : MEMOIZED).toArray();
+    return new Set(methodsOf(prototype).flatMap(method => assigned(String(method)).map(match => match[1]!)));
+  });
+  return keys.filter(key => !skipped.has(key) && dataAt(object, key) !== undefined);
+}
+
+const ASSIGNED = /\bthis\.([\w$]+)\s*[?|]*=(?!=)/g;
+const MEMOIZED = /\bthis\.([\w$]+)\s*[?|]{2}=/g;
+
+/** Returns this process's own constant for a copy if that is frozen, or an equal member of an enum. Otherwise the copy. */
 export function applyConstantHint(copy: object, place: string, decoder: DecodeContext): object {
   const own = place.includes(" ") ? loadedValue(place, decoder.options) : staticOf(copy, place);
   if (!isSameKind(own, copy) || own === copy) return copy;
-  const parts = matchContents(copy, own);
-  if (parts === null) return copy;
-  // A lone constant such as `Cart.EMPTY` may be a default, whose readers expect to fill it.
-  const isDefault =
-    !Object.isFrozen(own) &&
-    parts.values().some(part => hasMutableSlots(part) || (part !== own && !isFixed(part))) &&
-    !isOneOfSeveral(own, decoder.options?.automaticNames === true);
-  if (isDefault || !freezeConstant(own)) return copy;
+  const usesExports = decoder.options?.automaticNames === true;
+  if (isFrozenByProgram(own)) freezeParts([own], usesExports);
+  else {
+    if (!isOneOfSeveral(own, usesExports)) return copy;
+    const shared = dataKeysOf(own, dataKeysOf(copy, Reflect.ownKeys(copy)));
+    const keys = countedKeys(copy, copy, shared);
+    if (!hasSameContents(copy, own, { keys, isConstant: part => isConstant(part, usesExports) })) return copy;
+    lockMember(own, shared, usesExports);
+  }
   decoder.replace(copy, own);
   return markForeign(own);
 }
 
-/** Freezes a constant of which a message has only the name, as far as possible, since there is no copy to return. */
+/** Protects a constant of which a message has only its automatic name. */
 export function namedConstant(own: object): object {
-  // It may hold a resource such as a socket, which must keep working.
-  if (!freezeConstant(own)) deepFreeze(own, part => part !== own && hasOwnClass(part));
+  if (isFrozenByProgram(own)) freezeParts([own], true);
+  else if (isOneOfSeveral(own, true)) lockMember(own, dataKeysOf(own, Reflect.ownKeys(own)), true);
   return markForeign(own);
 }
 
-const isFixed = (object: object): boolean => Object.isFrozen(object) || object instanceof RegExp;
+const locked = new WeakSet<object>();
 
-/** Whether an object has state besides its properties, like a Map or a Date. */
-function hasMutableSlots(object: object): boolean {
-  return nativeAncestor(object) !== null && ![Array, Error, RegExp].some(type => object instanceof type);
+/** Makes these properties of an enum's member deeply read-only. It stays extensible, and null stays writable, so that it can gain a memo. */
+function lockMember(own: object, keys: readonly Key[], usesExports: boolean): void {
+  const open = keys.filter(
+    key => dataAt(own, key) !== null && (!locked.has(own) || Object.getOwnPropertyDescriptor(own, key)!.writable),
+  );
+  if (locked.has(own) && open.length === 0) return;
+  locked.add(own);
+  addGuards(own);
+  for (const key of open) Reflect.defineProperty(own, key, { writable: false, configurable: false });
+  // That has frozen one that was sealed.
+  if (Object.isFrozen(own)) wasFrozen.set(own, false);
+  freezeParts([...(builtinTypeOf(own)?.contents(own) ?? []), ...open.map(key => dataAt(own, key))], usesExports);
+}
+
+/** Freezes objects of this process deeply, as far as they keep working. Constants that are not frozen keep their own rules. */
+function freezeParts(roots: readonly unknown[], usesExports: boolean): void {
+  if (roots.every(root => wasFrozen.has(root as object))) return;
+  const isSkipped = (part: object) =>
+    wasFrozen.has(part) ||
+    isRef(part) ||
+    customOf(part) !== null ||
+    (!Object.isFrozen(part) && hasOwnClass(part) && isConstant(part, usesExports));
+  const seen = new Set<object>();
+  let holdsResource = false;
+  walk(roots, part => {
+    if (seen.has(part)) return false;
+    if (!canFreeze(part)) holdsResource = true;
+    else if (!isSkipped(part)) seen.add(part);
+    return seen.has(part);
+  });
+  walk(roots, part => {
+    // An instance may be what manages that resource, such as a socket.
+    if (!seen.delete(part) || (holdsResource && hasOwnClass(part) && !Object.isFrozen(part))) return false;
+    wasFrozen.set(part, Object.isFrozen(part));
+    addGuards(part);
+    Object.freeze(part);
+    return true;
+  });
+}
+
+function canFreeze(object: object): boolean {
+  return !isProxy(object) && !staysWritable(object) && !hasNativeState(object);
 }

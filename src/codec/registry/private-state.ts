@@ -1,4 +1,5 @@
 import * as types from "node:util/types";
+import { isPlainObject } from "../../base/arguments.ts";
 import { attempt } from "../../base/attempt.ts";
 import { portableKey } from "../../runtime/values/emitters.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
@@ -10,7 +11,7 @@ import { conversionAdvice, nativeAncestor, ownConstructor, rebuildAdvice } from 
 import { symbolReason } from "../types/scalars.ts";
 import { REFERENCE_MARK } from "../wire/constants.ts";
 
-/** Objects of an instance that `holds` searches. */
+/** Members of an instance and its parts after which `holds` gives up. */
 const MAX_SEARCHED = 200;
 
 /**
@@ -55,7 +56,7 @@ export function looksItselfUp(type: Callable): boolean {
 }
 
 /** Returns the methods and getters of a prototype and its ancestors, up to the first built-in class. */
-function methodsOf(prototype: unknown): Callable[] {
+export function methodsOf(prototype: unknown): Callable[] {
   if (!isObject(prototype)) return [];
   const type = ownConstructor(prototype);
   if (type !== undefined && isNative(type)) return [];
@@ -97,51 +98,66 @@ export function hiddenStateReason(value: object, type: Callable): string | null 
   return hasPrivateMembers(type) || looksItselfUp(type) ? weakStateReason(value) : null;
 }
 
-function weakStateReason(value: object): string {
+export function weakStateReason(value: object): string {
   return `its class has #private members or keeps state in a WeakMap, which a copy would lack; ${rebuildAdvice(value)}`;
 }
 
-/** Like `hiddenStateReason`, for what only an instance shows. */
-export function instanceStateReason(value: object): string | null {
-  if (isHandle(value)) return weakStateReason(value);
-  // A Mongoose document has one for each array. If the instance is itself a Proxy, its class does not rely on them.
-  if (types.isProxy(value) || !holds(value, types.isProxy)) return null;
+/** A Mongoose document has a Proxy for each array. */
+export function heldProxyReason(value: object): string | null {
+  if (!holds(value, types.isProxy)) return null;
   return `it holds a Proxy, which no longer tracks changes in a copy; ${rebuildAdvice(value)}`;
 }
 
-/** Whether an instance has no properties, and getters that look its state up elsewhere, as in polyfills of Temporal. */
-function isHandle(value: object): boolean {
+/** Whether the getters of an instance's class look its state up elsewhere, as in polyfills of Temporal. */
+export function hasLookingGetters(value: object): boolean {
   const members = Object.values(Object.getOwnPropertyDescriptors(Object.getPrototypeOf(value)));
   const looksUp = members.some(({ get }) => /(?<!\b(?:Object|Reflect|JSON)\.\w{1,30})\(this[,)]/.test(String(get)));
-  return looksUp && nativeAncestor(value) === null && Object.keys(value).length === 0;
+  return looksUp && nativeAncestor(value) === null;
 }
 
 /** Explains why registering an instance's class would not be enough; null if no reason is known. */
 export function unregistrableReason(value: object, type: Callable): string | null {
   const isFunction = (part: object) =>
-    typeof part === "function" && part !== type && nameOf(part as Callable) === undefined;
+    typeof part === "function" &&
+    part !== type &&
+    nameOf(part as Callable) === undefined &&
+    !(portableKey(value, "emit") === null && part === Reflect.get(value, "emit"));
   const hasUniqueKey = Object.getOwnPropertySymbols(value).some(
     key =>
       portableKey(value, key) === key &&
       symbolReason(key) !== null &&
       Object.getOwnPropertyDescriptor(value, key)!.enumerable,
   );
-  const reason = hiddenStateReason(value, type) ?? instanceStateReason(value);
-  if (reason !== null || value instanceof Error || !(hasUniqueKey || holds(value, isFunction))) return reason;
+  if (hasLookingGetters(value) && Object.keys(value).length === 0) return weakStateReason(value);
+  const reason = hiddenStateReason(value, type) ?? (types.isProxy(value) ? null : heldProxyReason(value));
+  if (reason !== null || value instanceof Error || !(hasUniqueKey || holds(value, isFunction, true))) return reason;
   return `its class is not registered, and it holds functions or unique symbols; ${conversionAdvice(value)}copy the data that you need to a plain object, or call registerSerializer(${type.name || "value.constructor"}, …) on both sides`;
 }
 
-/** Whether one of the objects or functions nearest to `root` passes `test`. Calls no getters. */
-function holds(root: object, test: (part: object) => boolean): boolean {
-  const reached = new Set([root]);
-  for (const object of reached) {
-    if (ArrayBuffer.isView(object) || REFERENCE_MARK in object || customOf(object) !== null) continue;
-    if (test(object)) return true;
-    // Listing the keys of a long array would take longer than encoding it.
-    const keys = typeof object === "function" || Array.isArray(object) ? ["0"] : Object.keys(object);
-    for (const key of keys.slice(0, MAX_SEARCHED - reached.size)) {
-      const member: unknown = Object.getOwnPropertyDescriptor(object, key)?.value;
-      if (isObject(member) && portableKey(object, key) !== null) reached.add(member);
+/** Objects with more members than `holds` searches. Many instances may share one, and listing it each time would be slow. */
+const wide = new WeakSet<object>();
+
+/** Whether a member of an instance passes `test`, or one of the nearest in its plain objects and the first elements of its arrays. `isThorough` also searches other instances. */
+function holds(root: object, test: (part: object) => boolean, isThorough = false): boolean {
+  const pending = ArrayBuffer.isView(root) ? [] : [root];
+  for (let i = 0, count = 0; i < pending.length && count < MAX_SEARCHED * (isThorough ? 10 : 1); i++) {
+    const object = pending[i]!;
+    const members: unknown[] = Array.isArray(object) ? [object[0]] : (attempt(() => Object.values(object)) ?? []);
+    const isWide = i > 0 && members.length > MAX_SEARCHED;
+    if (isWide) wide.add(object);
+    else count += members.length + 1;
+    for (let k = 0; k < members.length && !isWide; k++) {
+      const member = members[k];
+      if (!isObject(member)) continue;
+      const isFound = test(member);
+      const isPart =
+        isFound ||
+        Array.isArray(member) ||
+        ((isThorough ? typeof member === "object" && !ArrayBuffer.isView(member) : isPlainObject(member)) &&
+          !wide.has(member));
+      if (!isPart || REFERENCE_MARK in member || customOf(member) !== null) continue;
+      if (isFound) return true;
+      pending.push(member);
     }
   }
   return false;

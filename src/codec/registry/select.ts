@@ -1,5 +1,6 @@
 import { isOrdinaryArray } from "../../runtime/values/object-size.ts";
 import { constantOf } from "../automatic/constants.ts";
+import { isOneOfSeveral } from "../automatic/enums.ts";
 import { knownNameOf } from "../automatic/names.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isDirentClass, isOwnBuilder } from "../classes/engine-classes.ts";
@@ -16,7 +17,6 @@ import {
 } from "../classes/unsupported-reasons.ts";
 import type { TypeOptions } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
-import { isOrdinaryObject, lostPrototypeReason } from "../types/builtin-objects.ts";
 import { nullObject } from "../types/collections.ts";
 import { dirent, formData, reduced, serialized } from "../types/custom.ts";
 import { error, isLegacyError, isPlainError, isUnknownError, losesJson } from "../types/error.ts";
@@ -24,6 +24,7 @@ import { instance } from "../types/instance.ts";
 import { named } from "../types/named.ts";
 import { hasAccessors } from "../types/property.ts";
 import { sharedBuffer } from "../types/views.ts";
+import { isOrdinaryObject, lostPrototypeReason } from "./builtin-objects.ts";
 import { codeSupport } from "./by-code.ts";
 import { baseTypeOf, isPrototypeOfType, typeByPrototype } from "./by-prototype.ts";
 import { accessorsOf, hasExtras, isArrayPrototype, isClasslessArray } from "./extras.ts";
@@ -102,9 +103,8 @@ export function isSentByName(value: Callable, { code, automatic }: TypeOptions):
 
 /** Whether a value is a member of an exported enum that can't be copied, so that only its name is written. */
 function isNamedConstant(value: object, { code, automatic }: TypeOptions): boolean {
-  const constant = constantOf(value);
-  if (constant?.key === undefined || value instanceof Error) return false;
-  if (!(constant.isEnumMember || Object.isFrozen(value))) return false;
+  if (constantOf(value)?.key === undefined || value instanceof Error) return false;
+  if (!(Object.isFrozen(value) || isOneOfSeveral(value, automatic.isEnabled))) return false;
   const isClosure = (member: unknown) =>
     typeof member === "function" && (nameOf(member as Callable) ?? automatic.nameOf(member as Callable)) === undefined;
   const isUncopyable = hasPrivateState(constructorOf(value)!) || (!code && Object.values(value).some(isClosure));

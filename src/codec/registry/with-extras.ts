@@ -6,7 +6,7 @@ import type { Composite } from "../extension.ts";
 import { isFarIndex, isGuardKey, isIndex, setProperty } from "../types/property.ts";
 import * as c from "../wire/constants.ts";
 import { memberStep, type Step } from "../wire/path.ts";
-import { basePrototypeOf, baseTypeOf } from "./by-prototype.ts";
+import { basePrototypeOf, baseTypeOf, builtinTypeOf } from "./by-prototype.ts";
 import {
   accessorSupport,
   accessorsOf,
@@ -127,7 +127,7 @@ export const withExtras: Composite = {
       // Releases before 0.10 wrote some guards of a frozen object as properties.
       if (
         level !== 0 &&
-        isGuardKey(key, baseTypeOf(object)?.mutators ?? []) &&
+        isGuardKey(key, builtinTypeOf(object)?.mutators ?? []) &&
         (typeof value === "function" || object instanceof URL)
       )
         continue;

@@ -1,7 +1,7 @@
 import { isBlobState } from "../../runtime/values/native-class.ts";
 import { accepts, currentClass, engineClass, getterOf, isPolyfill } from "../classes/intrinsics.ts";
 import { UnsupportedValue } from "../classes/unsupported-reasons.ts";
-import type { Composite } from "../extension.ts";
+import type { Builtin, Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 
 const EngineBlob = engineClass<typeof Blob>("Blob");
@@ -22,7 +22,11 @@ export abstract class BlobSource {
 }
 
 /** A Blob or File: `[type, name, lastModified, bytes]`. The middle two are null for a Blob. */
-export const blob: Composite<Blob> = {
+export const blob: Composite<Blob> & Builtin<Blob> = {
+  label: "Blob",
+  mutators: [],
+  contents: () => null,
+  text: () => null,
   kind: "composite",
   code: c.EXT_BLOB,
   prototypes: [...new Set([EngineBlob.prototype, EngineFile.prototype])],

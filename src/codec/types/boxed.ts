@@ -1,6 +1,6 @@
 import * as types from "node:util/types";
 import { nativeAncestor } from "../classes/unsupported-reasons.ts";
-import type { Composite } from "../extension.ts";
+import type { Builtin, Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 
 const PRIMITIVES = ["number", "string", "boolean", "bigint", "symbol"];
@@ -14,7 +14,11 @@ const BIGINT = prototypeOf(0n);
 const SYMBOL = prototypeOf(Symbol.iterator);
 
 /** A boxed primitive, such as `Object(5)`. */
-export const boxed: Composite = {
+export const boxed: Composite & Builtin = {
+  label: "boxed value",
+  mutators: [],
+  contents: value => [unboxed(value)],
+  text: () => null,
   kind: "composite",
   code: c.EXT_BOXED,
   prototypes: [NUMBER, STRING, BOOLEAN, BIGINT, SYMBOL],

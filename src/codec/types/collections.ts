@@ -1,7 +1,7 @@
 import * as types from "node:util/types";
 import { hasNoExtraKeys } from "../../runtime/values/object-size.ts";
 import { engineClass, getterOf } from "../classes/intrinsics.ts";
-import type { Composite } from "../extension.ts";
+import type { Builtin, Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { entryStep, memberStep, valueStep } from "../wire/path.ts";
 import { hasNoProperties, setProperty } from "./property.ts";
@@ -23,30 +23,21 @@ export function sizeOfMap(value: object): number {
   return types.isMap(value) ? mapSize.call(value) : 0;
 }
 
-export const map: Composite<Map<unknown, unknown>> = {
+export const map: Composite<Map<unknown, unknown>> & Builtin<Map<unknown, unknown>> = {
+  label: "Map",
+  mutators: MAP_MUTATORS,
+  contents: entriesOf,
+  text: () => null,
   kind: "composite",
   code: c.EXT_MAP,
   prototypes: [mapPrototype],
   isInstance: types.isMap,
-  mutators: MAP_MUTATORS,
   isBare: value => hasNoProperties(value, MAP_MUTATORS),
   pairs: true,
   step: entryStep,
   repeatsStrings: true,
   fieldsToCreate: 0,
-
-  fields(value) {
-    // A reactive Proxy has no entries of its own, but forwards the methods.
-    if (types.isProxy(value)) return [...value].flat();
-    const fields = new Array<unknown>(mapSize.call(value) * 2);
-    let i = 0;
-    forEachEntry.call(value, (entry, key) => {
-      fields[i++] = key;
-      fields[i++] = entry;
-    });
-    return fields;
-  },
-
+  fields: entriesOf,
   create: () => new Map(),
 
   fill(object, fields) {
@@ -55,28 +46,21 @@ export const map: Composite<Map<unknown, unknown>> = {
   },
 };
 
-export const set: Composite<Set<unknown>> = {
+export const set: Composite<Set<unknown>> & Builtin<Set<unknown>> = {
+  label: "Set",
+  mutators: SET_MUTATORS,
+  contents: valuesOf,
+  text: () => null,
   kind: "composite",
   code: c.EXT_SET,
   prototypes: [setPrototype],
   isInstance: types.isSet,
-  mutators: SET_MUTATORS,
   isBare: value => hasNoProperties(value, SET_MUTATORS),
   pairs: false,
   step: valueStep,
   repeatsStrings: true,
   fieldsToCreate: 0,
-
-  fields(value) {
-    if (types.isProxy(value)) return [...value];
-    const fields = new Array<unknown>(setSize.call(value));
-    let i = 0;
-    forEachMember.call(value, entry => {
-      fields[i++] = entry;
-    });
-    return fields;
-  },
-
+  fields: valuesOf,
   create: () => new Set(),
 
   fill(object, fields) {
@@ -84,6 +68,28 @@ export const set: Composite<Set<unknown>> = {
     return true;
   },
 };
+
+function entriesOf(value: Map<unknown, unknown>): unknown[] {
+  // A reactive Proxy has no entries of its own, but forwards the methods.
+  if (types.isProxy(value)) return [...value].flat();
+  const fields = new Array<unknown>(mapSize.call(value) * 2);
+  let i = 0;
+  forEachEntry.call(value, (entry, key) => {
+    fields[i++] = key;
+    fields[i++] = entry;
+  });
+  return fields;
+}
+
+function valuesOf(value: Set<unknown>): unknown[] {
+  if (types.isProxy(value)) return [...value];
+  const fields = new Array<unknown>(setSize.call(value));
+  let i = 0;
+  forEachMember.call(value, entry => {
+    fields[i++] = entry;
+  });
+  return fields;
+}
 
 /** An object whose prototype is null. Ordinary objects are written as plain MessagePack maps instead. */
 export const nullObject: Composite<Record<string, unknown>> = {

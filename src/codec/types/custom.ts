@@ -231,7 +231,6 @@ function isConstructor(callable: Callable): boolean {
 
 export const formData: Composite = {
   ...reduced,
-  mutators: ["append", "delete", "set"],
   fields: value => [formDataOf, [[...(value as Iterable<unknown>)]]],
 };
 

@@ -3,7 +3,7 @@ import { attempt } from "../../base/attempt.ts";
 import type { Callable } from "../classes/callable.ts";
 import { engineClass } from "../classes/intrinsics.ts";
 import type { DecodeContext, EncodeContext } from "../context.ts";
-import type { Leaf } from "../extension.ts";
+import type { Builtin, Leaf } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import type { Output } from "../wire/output.ts";
 import { hasNoProperties } from "./property.ts";
@@ -19,11 +19,14 @@ const TWO_34 = 0x400000000;
 const MUTATORS = Object.getOwnPropertyNames(EngineDate.prototype).filter(name => name.startsWith("set"));
 
 /** A valid Date is a MessagePack timestamp; an invalid one has its own extension code. */
-export const date: Leaf<Date> = {
+export const date: Leaf<Date> & Builtin<Date> = {
+  label: "Date",
+  mutators: MUTATORS,
+  contents: value => [getTime.call(value)],
+  text: value => value.toJSON(),
   kind: "leaf",
   prototypes: [EngineDate.prototype],
   isInstance: types.isDate,
-  mutators: MUTATORS,
   isBare: value => hasNoProperties(value, MUTATORS),
   owns: (value, key) => key === "constructor" && isDateClass((value as { constructor?: unknown }).constructor),
   readers: new Map([

@@ -15,7 +15,7 @@ import { nameOf } from "../classes/names.ts";
 import { customOf } from "../classes/serializers.ts";
 import { constructorOf, nativeAncestor, ownConstructor } from "../classes/unsupported-reasons.ts";
 import type { TypeOptions } from "../context.ts";
-import type { Composite } from "../extension.ts";
+import type { Builtin, Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { memberStep, type Step } from "../wire/path.ts";
 
@@ -26,7 +26,7 @@ const KINDS: ReadonlyMap<string, ErrorConstructor> = new Map(
       engineClass<ErrorConstructor | undefined>(`${prefix}Error`),
     ),
     // Missing under `node --jitless`.
-    ...(["CompileError", "LinkError", "RuntimeError"] as const).map(name => globalThis.WebAssembly?.[name]),
+    ...["Compile", "Link", "Runtime", "Suspend"].map(name => Reflect.get(globalThis.WebAssembly ?? {}, `${name}Error`)),
   ].flatMap(kind => (kind === undefined ? [] : [[kind.name, kind as unknown as ErrorConstructor] as const])),
 );
 const kindOfPrototype = new Map<object, string>([...KINDS].map(([name, kind]) => [kind.prototype as object, name]));
@@ -44,7 +44,11 @@ const decoded = new WeakSet<object>();
 const step: Step = (index, key) => (index < 2 ? "" : memberStep(index, key));
 
 /** An Error, encoded as a map. The key null holds the built-in class name; the rest are standard error properties. */
-export const error: Composite<Error> = {
+export const error: Composite<Error> & Builtin<Error> = {
+  label: "Error",
+  mutators: [],
+  contents: () => [],
+  text: () => null,
   kind: "composite",
   code: c.EXT_ERROR,
   prototypes: [...kindOfPrototype.keys()],
@@ -135,7 +139,7 @@ export function isBuiltinPrototype(prototype: object | null): boolean {
   // A class that replaces a global one stands for it.
   const isGlobal =
     ctor !== undefined && [kindOf(prototype as Error), "DOMException"].some(name => globalClass(name) === ctor);
-  return isGlobal || isEngineClass(ctor, "DOMException");
+  return isGlobal || ctor === EngineQuotaError || isEngineClass(ctor, "DOMException");
 }
 
 /** Returns the keys of the data and getters that an error inherits, up to the first prototype for which `isKept`. */
@@ -210,7 +214,11 @@ function domExceptionClass(): typeof DOMException {
 }
 
 /** A DOMException: `[name, message]`, plus its stack if it has one. */
-export const domException: Composite<DOMException> = {
+export const domException: Composite<DOMException> & Builtin<DOMException> = {
+  label: "DOMException",
+  mutators: [],
+  contents: ({ name, message }) => [name, message],
+  text: () => null,
   kind: "composite",
   code: c.EXT_DOM_EXCEPTION,
   prototypes: [EngineDOMException.prototype],
@@ -239,8 +247,45 @@ export const domException: Composite<DOMException> = {
   },
 };
 
+interface Quota {
+  readonly quota?: unknown;
+  readonly requested?: unknown;
+}
+
+/** Bun lacks the class. Its stand-in lets such an error pass through a Bun process unchanged. */
+const EngineQuotaError =
+  engineClass<(new (message: string, options: Quota) => DOMException & Quota) | undefined>("QuotaExceededError") ??
+  class QuotaExceededError extends EngineDOMException {
+    constructor(message: string, { quota, requested }: Quota) {
+      super(message, "QuotaExceededError");
+      Object.assign(this, { quota: quota ?? null, requested: requested ?? null });
+    }
+  };
+
+/** Node.js rejects an option that is present but has no value. */
+const quotaErrorOf = (message: string, quota: unknown, requested: unknown): DOMException =>
+  new EngineQuotaError(message, Object.fromEntries(Object.entries({ quota, requested }).filter(([, n]) => n !== null)));
+
+/** A QuotaExceededError: `[quota, requested]`, followed by the fields of a DOMException. */
+export const quotaError: Composite<DOMException & Quota> & Builtin<DOMException & Quota> = {
+  ...domException,
+  label: "QuotaExceededError",
+  contents: ({ message, quota, requested }) => [message, quota, requested],
+  code: c.EXT_QUOTA_ERROR,
+  prototypes: [EngineQuotaError.prototype],
+  isInstance: undefined,
+  fieldsToCreate: 4,
+  owns: (value, key) => key === "quota" || key === "requested" || domException.owns!(value, key),
+  fields: (value, encoder) => [value.quota, value.requested, ...domException.fields(value, encoder)],
+  create: ([quota, requested, , message]) =>
+    typeof message === "string" ? quotaErrorOf(message, quota, requested) : null,
+  fill: (object, fields, decoder) => domException.fill(object, fields.slice(2), decoder),
+};
+
 /** Returns an empty error of the value's nearest built-in error class, or null if the value is not an error. */
 export function emptyErrorLike(value: object): object | null {
+  if (value instanceof EngineQuotaError)
+    return quotaErrorOf(value.message, (value as Quota).quota, (value as Quota).requested);
   if (accepts(domName, value))
     return new EngineDOMException(domMessage.call(value as DOMException), domName.call(value as DOMException));
   return isError(value) || value instanceof EngineError ? createError(kindOf(value as Error)) : null;

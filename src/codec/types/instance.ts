@@ -1,5 +1,5 @@
 import { portableKey } from "../../runtime/values/emitters.ts";
-import { hasNoExtraKeys } from "../../runtime/values/object-size.ts";
+import { hasNoExtraKeys, shallowSizeOf } from "../../runtime/values/object-size.ts";
 import type { Callable } from "../classes/callable.ts";
 import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
 import { constructorOf, nativeAncestor } from "../classes/unsupported-reasons.ts";
@@ -15,7 +15,7 @@ export const instance: Composite<Record<string, unknown>> = {
   kind: "composite",
   code: c.EXT_INSTANCE,
   prototypes: [],
-  isBare: value => hasNoExtraKeys(value, Object.keys(value).length),
+  isBare: value => hasNoExtraKeys(value, Object.keys(value).length, shallowSizeOf(value)),
   pairs: true,
   step,
   repeatsStrings: true,

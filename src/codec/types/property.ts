@@ -1,5 +1,6 @@
 import * as types from "node:util/types";
-import { ownKeyCount } from "../../runtime/values/object-size.ts";
+import { asInvalid } from "../../base/arguments.ts";
+import { hasNoExtraKeys, ownKeyCount, shallowSizeOf } from "../../runtime/values/object-size.ts";
 
 /** Integer keys below this cost no extra memory, because JavaScriptCore allocates that many element slots anyway. */
 const DENSE_INDEXES = 10;
@@ -97,10 +98,22 @@ export function isIndex(key: string | symbol | undefined): boolean {
   return String(Number(key) >>> 0) === key && key !== "4294967295";
 }
 
+type Lookup = (this: object, key: PropertyKey) => unknown;
+const { __lookupGetter__: getterAt, __lookupSetter__: setterAt } = Object.prototype as Record<
+  "__lookupGetter__" | "__lookupSetter__",
+  Lookup
+>;
+
 /** Whether an object has own getters or setters. Those of a Proxy's target are not what its readers see. */
 export function hasAccessors(object: object): boolean {
-  for (const key of Reflect.ownKeys(object))
-    if (Object.getOwnPropertyDescriptor(object, key)?.writable === undefined) return !types.isProxy(object);
+  const names = Object.keys(object);
+  const keys = hasNoExtraKeys(object, names.length, shallowSizeOf(object)) ? names : Reflect.ownKeys(object);
+  for (let i = 0; i < keys.length; i++) {
+    const key = keys[i]!;
+    // These methods create no descriptor, which makes them twice as fast.
+    if (getterAt.call(object, key) || (Reflect.get(object, key) === undefined && setterAt.call(object, key)))
+      return !types.isProxy(object);
+  }
   return false;
 }
 
@@ -110,14 +123,20 @@ export function hasNoProperties(object: object, mutators?: readonly string[]): b
   return mutators !== undefined && Reflect.ownKeys(object).every(key => isGuard(object, key, mutators));
 }
 
+/** The guard of this package. */
+export function throwReadOnly(): never {
+  const shared = 'a constant, the value of store.current, or that of a cache with decoded: "shared"';
+  throw asInvalid(new TypeError(`this object cannot be modified, because it is part of ${shared}: make a copy`));
+}
+
 /**
  * Whether an own property shadows a mutating method or setter of a frozen object, which `Object.freeze` does not stop.
  * Libraries such as immer add these guards, as `deepFreeze` does. They are not part of the value.
  */
 export function isGuard(object: object, key: string | symbol, mutators: readonly string[]): boolean {
-  if (!isGuardKey(key, mutators) || Object.isExtensible(object)) return false;
+  if (!isGuardKey(key, mutators)) return false;
   const { value, set } = Object.getOwnPropertyDescriptor(object, key)!;
-  return typeof (set ?? value) === "function";
+  return (set ?? value) === throwReadOnly || (typeof (set ?? value) === "function" && !Object.isExtensible(object));
 }
 
 /** Libraries give a Map and a Set the same guards, so both get `set` and `add`. */

@@ -1,6 +1,6 @@
 import * as types from "node:util/types";
 import { engineClass, getterOf } from "../classes/intrinsics.ts";
-import type { Composite } from "../extension.ts";
+import type { Builtin, Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 
 const { prototype } = engineClass<RegExpConstructor>("RegExp");
@@ -39,7 +39,13 @@ function flagsOf(value: RegExp): string {
 }
 
 /** A RegExp: `[source, flags]`, plus `lastIndex` if it is not 0. */
-export const regexp: Composite<RegExp> = {
+export const regexp: Composite<RegExp> & Builtin<RegExp> = {
+  label: "RegExp",
+  mutators: [],
+  // These write to `lastIndex`.
+  staysWritable: value => value.global || value.sticky,
+  contents: value => [sourceOf.call(value), flagsOf(value)],
+  text: String,
   kind: "composite",
   code: c.EXT_REGEXP,
   prototypes: [prototype],

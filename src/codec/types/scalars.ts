@@ -102,7 +102,7 @@ for (const name of Object.getOwnPropertyNames(Symbol)) {
 /** Why a symbol can't be written; null if it can. */
 export function symbolReason(value: symbol): string | null {
   if (Symbol.keyFor(value) !== undefined || wellKnownNames.has(value)) return null;
-  return "it is unique to this process; use Symbol.for(), or a string";
+  return "it is unique to this process; leave it out, or if your own code creates it, use Symbol.for() or a string";
 }
 
 /** Writes a registered or well-known symbol: a kind byte, then its key or name. */

@@ -1,5 +1,5 @@
 import { accepts, getterOf } from "../classes/intrinsics.ts";
-import type { Composite } from "../extension.ts";
+import type { Builtin, Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 
 /** The parts of a Temporal class used here. Some runtimes, and TypeScript's library, lack Temporal. */
@@ -64,7 +64,11 @@ export function isZonedDateTime(value: object): boolean {
 }
 
 /** A Temporal object: `[class name, string]`. */
-export const temporal: Composite = {
+export const temporal: Composite & Builtin = {
+  label: "Temporal",
+  mutators: [],
+  contents: value => [kindOf(value).write(value)],
+  text: String,
   kind: "composite",
   code: c.EXT_TEMPORAL,
   prototypes: [...kindOfPrototype.keys()],

@@ -18,7 +18,7 @@ import {
 import { engineClass, isEngineClass } from "../classes/intrinsics.ts";
 import { isSerialized } from "../classes/serializers.ts";
 import type { DecodeContext, EncodeContext } from "../context.ts";
-import type { Leaf, PayloadReader } from "../extension.ts";
+import type { Builtin, Leaf, PayloadReader } from "../extension.ts";
 import { BufferSlice } from "../tables/back-reference-reader.ts";
 import * as c from "../wire/constants.ts";
 import { Gathered } from "../wire/parts.ts";
@@ -35,7 +35,19 @@ import {
 
 const uint8Slice = Uint8Array.prototype.slice;
 
-export const arrayBuffer: Leaf<ArrayBuffer> = {
+const BINARY: Omit<Builtin<ArrayBufferLike | ArrayBufferView>, "label"> = {
+  mutators: [],
+  staysWritable: () => true,
+  contents(value) {
+    const { buffer, byteOffset, byteLength } = ArrayBuffer.isView(value) ? value : new Uint8Array(value);
+    return [new Uint8Array(buffer, byteOffset, byteLength).toBase64()];
+  },
+  text: () => null,
+};
+
+export const arrayBuffer: Leaf<ArrayBuffer> & Builtin<ArrayBuffer> = {
+  ...BINARY,
+  label: "ArrayBuffer",
   kind: "leaf",
   prototypes: [engineClass<ArrayBufferConstructor>("ArrayBuffer").prototype],
   isInstance: types.isArrayBuffer,
@@ -61,7 +73,9 @@ export const arrayBuffer: Leaf<ArrayBuffer> = {
 };
 
 /** A SharedArrayBuffer stays shared: only its index in the `shared` table is written. */
-export const sharedBuffer: Leaf<SharedArrayBuffer> = {
+export const sharedBuffer: Leaf<SharedArrayBuffer> & Builtin<SharedArrayBuffer> = {
+  ...BINARY,
+  label: "SharedArrayBuffer",
   kind: "leaf",
   prototypes: [engineClass<SharedArrayBufferConstructor>("SharedArrayBuffer").prototype],
   isInstance: types.isSharedArrayBuffer,
@@ -75,7 +89,9 @@ export const sharedBuffer: Leaf<SharedArrayBuffer> = {
  * If several views share a buffer, the first one writes the range from the lowest to the highest covered byte, and the
  * others refer to it.
  */
-export const view: Leaf<ArrayBufferView> = {
+export const view: Leaf<ArrayBufferView> & Builtin<ArrayBufferView> = {
+  ...BINARY,
+  label: "view",
   kind: "leaf",
   prototypes: VIEW_PROTOTYPES,
   isInstance: ArrayBuffer.isView,

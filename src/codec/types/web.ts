@@ -2,7 +2,7 @@ import { isHeadersLazy, wrongReceiverTest } from "../../runtime/values/native-cl
 import { searchParamsOf } from "../classes/engine-classes.ts";
 import { accepts, currentClass, engineClass, getterOf, isPolyfill } from "../classes/intrinsics.ts";
 import type { MessageState } from "../context.ts";
-import type { Composite } from "../extension.ts";
+import type { Builtin, Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { entryStep } from "../wire/path.ts";
 import { reduced } from "./custom.ts";
@@ -34,12 +34,15 @@ function isEngineURL(value: object): value is URL {
 }
 
 /** A URL: `[href]`. */
-export const url: Composite<URL> = {
+export const url: Composite<URL> & Builtin<URL> = {
+  label: "URL",
+  mutators: "href protocol username password host hostname port pathname search hash".split(" "),
+  contents: value => [value.href, value.searchParams],
+  text: value => value.toJSON(),
   kind: "composite",
   code: c.EXT_URL,
   prototypes: [EngineURL.prototype],
   isInstance: value => !isNotURL(value) && accepts(hrefOf, value),
-  mutators: "href protocol username password host hostname port pathname search hash".split(" "),
   isBare: hasNoProperties,
   pairs: false,
   step: () => ".href",
@@ -85,8 +88,8 @@ type FoundPairs<T extends Pairs> = ReturnType<typeof findPairs<T>>;
 
 const paramsClass = findPairs<URLSearchParams>("URLSearchParams");
 
-export const searchParams: Composite<URLSearchParams> = {
-  ...pairsType(c.EXT_SEARCH_PARAMS, () => paramsClass),
+export const searchParams: Composite<URLSearchParams> & Builtin<URLSearchParams> = {
+  ...pairsType("URLSearchParams", c.EXT_SEARCH_PARAMS, () => paramsClass),
   prototypes: [paramsClass.type.prototype],
   refine: (value, encoder) => (encoder.stateOf(UrlLinks).ownerOf(value) === undefined ? undefined : linkedParams),
 };
@@ -98,8 +101,8 @@ function findHeaders(): FoundPairs<Headers> {
   return headersClass;
 }
 
-export const headers: Composite<Headers> = {
-  ...pairsType(c.EXT_HEADERS, findHeaders),
+export const headers: Composite<Headers> & Builtin<Headers> = {
+  ...pairsType("Headers", c.EXT_HEADERS, findHeaders),
   get prototypes() {
     return [findHeaders().type.prototype];
   },
@@ -114,35 +117,41 @@ const linkedParams: Composite = {
 /** Estimated time per pair of headers, since Bun compares each new name with all earlier ones. */
 const MS_PER_NAME_PAIR = 10e-6;
 
-function pairsType<T extends Pairs>(code: number, found: () => FoundPairs<T>): Omit<Composite<T>, "prototypes"> {
+function pairsType<T extends Pairs>(
+  label: string,
+  code: number,
+  found: () => FoundPairs<T>,
+): Omit<Composite<T> & Builtin<T>, "prototypes"> {
+  function pairsOf(value: T): string[] {
+    const { type, forEach } = found();
+    const fields: string[] = [];
+    const add = (entry: string, name: string) => void fields.push(name, entry);
+    if (!isPolyfill(type, value)) {
+      forEach.call(value, add);
+      return fields;
+    }
+    // Native Headers yield each cookie separately, but polyfills join them into a string that can't be split.
+    const cookies = value.getSetCookie?.() ?? [];
+    value.forEach((entry, name) => {
+      if (cookies.length === 0 || name.toLowerCase() !== "set-cookie") add(entry, name);
+    });
+    for (const cookie of cookies) add(cookie, "set-cookie");
+    return fields;
+  }
   return {
+    label,
+    mutators: ["append", "delete", "set", "sort"],
+    contents: pairsOf,
+    text: () => null,
     kind: "composite",
     code,
     isInstance: value => !found().isWrongClass(value) && accepts(() => found().has.call(value as T, "a"), value),
-    mutators: ["append", "delete", "set", ...(code === c.EXT_HEADERS ? [] : ["sort"])],
     isBare: hasNoProperties,
     pairs: false,
     step: entryStep,
     fieldsToCreate: 0,
     owns: value => isPolyfill(found().type, value),
-
-    fields(value) {
-      const { type, forEach } = found();
-      const fields: string[] = [];
-      const add = (entry: string, name: string) => void fields.push(name, entry);
-      if (!isPolyfill(type, value)) {
-        forEach.call(value, add);
-        return fields;
-      }
-      // Native Headers yield each cookie separately, but polyfills join them into a string that can't be split.
-      const cookies = value.getSetCookie?.() ?? [];
-      value.forEach((entry, name) => {
-        if (cookies.length === 0 || name.toLowerCase() !== "set-cookie") add(entry, name);
-      });
-      for (const cookie of cookies) add(cookie, "set-cookie");
-      return fields;
-    },
-
+    fields: pairsOf,
     create: () => new (currentClass(found().type, "append"))(),
 
     fill(object, fields, decoder) {

@@ -100,6 +100,8 @@ export const EXT_BLOB = 0x34;
 export const EXT_REDUCED = 0x35;
 export const EXT_SERIALIZED = 0x36;
 export const EXT_DOM_EXCEPTION = 0x37;
+export const EXT_RAW_JSON = 0x38;
+export const EXT_QUOTA_ERROR = 0x39;
 
 /** Containers that hold packed lists. */
 export const EXT_PACKED_ARRAY = 0x19;

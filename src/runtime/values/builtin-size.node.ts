@@ -10,7 +10,7 @@ export const MAX_SIZE = 0;
 
 /** Omits the classes that Node.js implements in JavaScript, because their brand checks throw for every other object. */
 export const candidatesBySize: readonly (readonly BuiltinName[])[] = [
-  ["Map", "Set", "RegExp", "boxed", "Date", "ArrayBuffer", "SharedArrayBuffer", "Error"],
+  ["Map", "Set", "RegExp", "boxed value", "Date", "ArrayBuffer", "SharedArrayBuffer", "Error"],
 ];
 
 export function isNotBuiltin(bytes: number, keys: readonly string[]): boolean {

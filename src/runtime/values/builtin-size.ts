@@ -21,7 +21,7 @@ const growing = <Name extends string>(name: Name, from: number) => ({ name, from
 
 /** The base sizes of built-ins, ordered so that the cheapest instance tests come first. */
 const SIZES = [
-  ...(["Map", "Set", "RegExp", "boxed", "DOMException", "Temporal"] as const).map(name => fixed(name, 32)),
+  ...(["Map", "Set", "RegExp", "boxed value", "DOMException", "Temporal"] as const).map(name => fixed(name, 32)),
   fixed("Date", 48),
   fixed("Blob", 48),
   fixed("DOMException", 48), // since Bun 1.5

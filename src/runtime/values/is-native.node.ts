@@ -14,7 +14,8 @@ const MODULE_EXPORTS: Readonly<Record<string, string>> = {
 };
 
 /** Built-ins that exist only as globals. A polyfill that replaces one is therefore mistaken for the built-in. */
-const GLOBALS = "Crypto CustomEvent Navigator Performance SubtleCrypto fetch queueMicrotask structuredClone";
+const GLOBALS =
+  "Crypto CustomEvent Navigator Performance QuotaExceededError SubtleCrypto fetch queueMicrotask structuredClone";
 
 /** Finds the built-in function of each name, on first use. */
 const finders = new Map<unknown, () => unknown>([

@@ -4,12 +4,13 @@ import { formatBytes } from "../../base/units/size-text.ts";
 import { shortName } from "../../codec/automatic/name.ts";
 import { OpaqueName, OpaqueValue } from "../../codec/index.ts";
 import { keptClassOf, keysWithoutHints } from "../../codec/inspect/kept-names.ts";
+import { textFormOf } from "../../codec/registry/by-prototype.ts";
 import { isTable } from "../../formats/arrow.ts";
 import { Group, rowsOf } from "../../formats/cells.ts";
 import { type Collection, describeCollection, isCollection, lazyEntries } from "../../formats/collections.ts";
 import { isNumeric } from "../../formats/data-formats.ts";
 import { Scalar } from "../../formats/scalars.ts";
-import { elementAt, isTemporal, opaqueFields, primitiveText } from "../../formats/value-text.ts";
+import { elementAt, opaqueFields, primitiveText } from "../../formats/value-text.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { Tensor } from "../../tensor/index.ts";
 import type { PreviewNode } from "./types.ts";
@@ -163,9 +164,10 @@ export function truncate(text: string, maxLength = MAX_TEXT_LENGTH): string {
 /** Formats a value on one line, without invoking its getters. */
 function textOf(value: unknown): string {
   if (typeof value === "string") return truncate(value);
-  if (value instanceof Date) return Number.isNaN(value.getTime()) ? "invalid date" : value.toISOString();
-  if (typeof value !== "object" || value === null || isTemporal(value) || types.isBoxedPrimitive(value))
+  if (typeof value !== "object" || value === null || types.isBoxedPrimitive(value))
     return truncate(primitiveText(value));
+  const text = textFormOf(value) ?? (value instanceof Date ? "invalid date" : undefined);
+  if (text !== undefined) return truncate(text);
   if (value instanceof Tensor)
     return `${value.dtype} [${value.shape.join(", ")}]: ${firstElements(value.size, i => elementAt(value, i))}`;
   if (isNumeric(value)) return firstElements(value.length, i => value[i]);

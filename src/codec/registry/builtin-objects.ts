@@ -16,16 +16,12 @@ import { hasNoExtraKeys, shallowSizeOf } from "../../runtime/values/object-size.
 import { getterOf } from "../classes/intrinsics.ts";
 import { ownConstructor, prototypeReason } from "../classes/unsupported-reasons.ts";
 import type { Composite, Leaf } from "../extension.ts";
-import { blob } from "./blob.ts";
-import { boxed } from "./boxed.ts";
-import { map, set } from "./collections.ts";
-import { date } from "./date.ts";
-import { domException, error } from "./error.ts";
-import { indexCount } from "./property.ts";
-import { regexp } from "./regexp.ts";
-import { isZonedDateTime, temporal } from "./temporal.ts";
-import { arrayBuffer, sharedBuffer, view } from "./views.ts";
-import { headers, searchParams, url } from "./web.ts";
+import { boxed } from "../types/boxed.ts";
+import { indexCount } from "../types/property.ts";
+import { regexp } from "../types/regexp.ts";
+import { isZonedDateTime, temporal } from "../types/temporal.ts";
+import { view } from "../types/views.ts";
+import { builtinTypes } from "./by-prototype.ts";
 
 // Recognizes built-ins whose prototype was replaced. See runtime/values/builtin-size.ts for the size filter.
 
@@ -36,29 +32,12 @@ interface Candidate {
   is(value: object): boolean;
 }
 
-const TYPES: Readonly<Record<BuiltinName, object>> = {
-  Map: map,
-  Set: set,
-  RegExp: regexp,
-  boxed,
-  DOMException: domException,
-  Temporal: temporal,
-  ZonedDateTime: temporal,
-  Date: date,
-  Blob: blob,
-  URL: url,
-  URLSearchParams: searchParams,
-  Headers: headers,
-  ArrayBuffer: arrayBuffer,
-  SharedArrayBuffer: sharedBuffer,
-  Error: error,
-};
-
 const bySize: readonly (readonly Candidate[])[] = candidatesBySize.map(names => names.map(candidateOf));
 
 function candidateOf(name: BuiltinName): Candidate {
-  const type = TYPES[name] as Type;
-  return { type, is: name === "ZonedDateTime" ? isZonedDateTime : type.isInstance! };
+  if (name === "ZonedDateTime") return { type: temporal, is: isZonedDateTime };
+  const type = builtinTypes.find(({ label }) => label === name)!;
+  return { type, is: type.isInstance! };
 }
 
 /** Whether an object has no own keys besides `keys` and is not a built-in. */
@@ -120,7 +99,7 @@ function isOrdinaryOfSize(object: object, keys: readonly string[], bytes: number
 function builtinTypeOf(object: object, keys: readonly (string | symbol)[]): Type | undefined {
   // Test for RegExps and boxed strings directly, because their non-enumerable property skews the size estimate.
   if (keys.length !== Object.keys(object).length) {
-    if (types.isRegExp(object)) return regexp as unknown as Type;
+    if (types.isRegExp(object)) return regexp;
     if (types.isStringObject(object)) return boxed;
   }
   return typeOfSize(object, shallowSizeOf(object) - keys.length + indexCount(keys));
@@ -134,7 +113,7 @@ function unknownNativeClassOf(object: object, keys: readonly (string | symbol)[]
 
 /** Returns an object's built-in type, if any. `size` is its size estimate minus 1 per non-index property. */
 function typeOfSize(object: object, size: number): Type | undefined {
-  if (ArrayBuffer.isView(object)) return view as unknown as Type;
+  if (ArrayBuffer.isView(object)) return view;
   // Clamp the size: it is negative for a Proxy that reports many keys.
   const sized = bySize[Math.min(Math.max(size, 0), MAX_SIZE)]!;
   for (let i = 0; i < sized.length; i++) if (sized[i]!.is(object)) return sized[i]!.type;
