@@ -18,7 +18,7 @@ const storedBytes = (store: Store) => store.objects().reduce((sum, { bytes }) =>
 
 /** Returns the index from which to merge these layers above a base of 6,000 bytes and 600 entries. */
 function startOf(layerBytes: number[], { hiddenByEach = 0, hidden = 0, min = 0, hasTail = false } = {}): number {
-  const base = { byteLength: 6000, items: { count: 600 }, removed: [], hidden: 0, isLayer: false };
+  const base = { byteLength: 6000, layout: {}, items: { count: 600 }, removed: [], hidden: 0, isLayer: false };
   const layers = layerBytes.map((byteLength, i) => {
     const isSmallLayer = hasTail && i === layerBytes.length - 1;
     return { byteLength, isSmallLayer, removed: new Uint32Array(hiddenByEach), hidden, isLayer: true };

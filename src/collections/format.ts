@@ -118,7 +118,7 @@ export interface Layout<Chunk = Uint8Array> {
   readonly positions?: Uint32Array;
   /** In a layer: the positions in the previous version of the entries that it replaces or deletes. */
   readonly removed?: Uint32Array;
-  /** In a layer: about how many bytes those entries take. */
+  /** In a layer: about how many bytes those entries take, with the objects that their refs hold. */
   readonly hidden?: number;
   /** In a layer: set if it only appends entries, and so counts as a slice of the base. */
   readonly slice?: boolean;

@@ -2,7 +2,12 @@ import { checkOptions, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import type { Duration } from "../base/units/duration.ts";
-import { BORROW_REFERENCE, RETAIN_REFERENCE } from "../codec/wire/constants.ts";
+import {
+  BORROW_REFERENCE,
+  DESCRIBE_REFERENCE,
+  RETAIN_REFERENCE,
+  type ReferenceTarget,
+} from "../codec/wire/constants.ts";
 import { DEAD_ID_WORD } from "../native/code.ts";
 import { type PinName, REF_WORDS, type RefId } from "../native/ref-id.ts";
 import { isOfClass, markClass } from "../runtime/modules/hot-reload.ts";
@@ -21,6 +26,8 @@ export interface RefHome {
   originOf(target: ObjectRef): Origin | undefined;
   /** Gives a ref that has no store yet a hold on its object, unless that was freed or lost. */
   retain(target: ObjectRef): void;
+  /** Estimates the size of the object and of what it contains. Returns 0 if the store cannot be read. */
+  heldBytes(target: ObjectRef): number;
   /** Releases the ref's hold on its object. */
   release(target: ObjectRef): void;
 }
@@ -325,6 +332,11 @@ export class ObjectRef<T = unknown> implements Disposable {
     copy.home = this.home;
     lenders.set(copy, this);
     return copy;
+  }
+
+  /** @internal */
+  [DESCRIBE_REFERENCE](): ReferenceTarget {
+    return { id: idText(this), heldBytes: () => this.home?.heldBytes(this) ?? 0 };
   }
 
   /** Returns the text for console.log, without pinning the object. */

@@ -1,4 +1,5 @@
 import type { Retirement } from "../base/arrays/retired.ts";
+import { attempt } from "../base/attempt.ts";
 import { InvalidArgumentError, StoreClosedError, StoreDestroyedError } from "../base/errors.ts";
 import { Governor } from "../gc/governor.ts";
 import type { GcMode } from "../gc/policy.ts";
@@ -165,6 +166,10 @@ export class StoreInternals implements ValueHome {
 
   retain(target: ObjectRef): void {
     this.refs.tryBind(target);
+  }
+
+  heldBytes(target: ObjectRef): number {
+    return attempt(() => this.inspector.sizeWithContents(target)) ?? 0;
   }
 
   own(value: EncodedValue): ObjectRef[] {

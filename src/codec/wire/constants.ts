@@ -148,6 +148,14 @@ export const REFERENCE_MARK = Symbol.for("plasmid.ref");
 /** Methods of a ref that copy it, for containers whose refs must not be released by the application. */
 export const RETAIN_REFERENCE: unique symbol = Symbol.for("plasmid.retainRef");
 export const BORROW_REFERENCE: unique symbol = Symbol.for("plasmid.borrowRef");
+/** The method of a ref that returns its `ReferenceTarget`. */
+export const DESCRIBE_REFERENCE: unique symbol = Symbol.for("plasmid.describeRef");
+
+export interface ReferenceTarget {
+  readonly id: string;
+  /** Estimates the size of the object and of what it contains. */
+  readonly heldBytes: () => number;
+}
 
 /** Whether an extension type is a packed list. */
 export function isList(code: number): boolean {

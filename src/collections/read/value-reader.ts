@@ -137,19 +137,27 @@ export class ValueReader extends Cursor implements Classes {
 
   /** Returns the size of the entry that was just opened, with its large buffers. */
   measureEntry(): number {
+    const size = this.end - this.p;
+    if (this.#totalBufferBytes === 0) return size;
+    this.eachMessage();
+    return size + this.#bufferBytes;
+  }
+
+  /** Reads the embedded messages of the entry that was just opened. */
+  eachMessage(visit?: (message: Message) => unknown): void {
     const { end } = this;
-    const size = end - this.p;
     this.startValue();
     // Containers need no recursion, because their contents follow their headers.
-    for (; this.#totalBufferBytes > 0 && this.p < end; this.end = end) {
+    for (; this.p < end; this.end = end) {
       const tag = this.peek();
       if (tag < f.ARRAY || tag === f.ARRAY_KEY) this.pass(tag);
       else this.enter();
-      if (tag === f.MESSAGE) this.readMessage();
-      else if (tag === f.RECORD) this.skipOffsets(this.shape(this.readVarint()).names.length);
+      if (tag === f.RECORD) this.skipOffsets(this.shape(this.readVarint()).names.length);
       else if (tag === f.ARRAY || tag === f.FROZEN_ARRAY) this.skipOffsets(this.readLength());
+      if (tag !== f.MESSAGE) continue;
+      const message = this.readMessage();
+      visit?.(message);
     }
-    return size + this.#bufferBytes;
   }
 
   /** Forgets the state of the previous entry's value. */

@@ -7,6 +7,7 @@ import { Stack } from "../read/stack.ts";
 import { Table } from "../read/table.ts";
 import { Builder } from "../write/builder.ts";
 import { Merger } from "../write/merger.ts";
+import { heldByEntries } from "./held-bytes.ts";
 import { finishLayer, merge } from "./merge.ts";
 import { mergeStart } from "./merge-policy.ts";
 import { layerBuilderFor, tailOf, withinTail } from "./tail.ts";
@@ -58,7 +59,7 @@ export function withoutKeys(stack: Stack, keys: Iterable<unknown>): Stack {
  * stored tables is left to the next put, which may be asynchronous.
  */
 function withLayer(old: Stack, source: Builder | Merger, positions: Uint32Array, removed: Uint32Array): Stack {
-  let hidden = 0;
+  let hidden = heldByEntries(old, removed, source.refs);
   for (const position of removed) hidden += old.open(position).measureEntry();
   const changes = { positions, removed, hidden };
   let stack = source instanceof Builder ? withinTail(old, source, changes) : undefined;

@@ -11,6 +11,11 @@ import type { Table } from "../read/table.ts";
 const LAYER_RATIO = 3;
 /** Everything is merged once the layers exceed this share of the base's bytes, or hide this share of its entries or bytes. */
 const MAX_CHANGED_SHARE = 1 / 6;
+/**
+ * A ref makes a merge as slow as about this many bytes do. Without counting that, a map of refs to small objects would be
+ * merged every few updates.
+ */
+const BYTES_PER_REF = 1024;
 /** A merge that did not fit is tried again once the changes have grown by this share of the base. */
 const RETRY_SHARE = 1 / 16;
 /** The merge of a version with more tables cannot be postponed. */
@@ -50,18 +55,23 @@ export function nextAttemptAt(tables: readonly Table[]): number {
 }
 
 function isFullMergeDue({ tables }: Stack): boolean {
-  const { base, entries, layers, removed, hidden } = sizesOf(tables);
-  return Math.max(layers, hidden) > base * MAX_CHANGED_SHARE || removed > entries * MAX_CHANGED_SHARE;
+  const { base, entries, refs, layers, removed, hidden } = sizesOf(tables);
+  return (
+    layers > base * MAX_CHANGED_SHARE ||
+    hidden > (base + refs * BYTES_PER_REF) * MAX_CHANGED_SHARE ||
+    removed > entries * MAX_CHANGED_SHARE
+  );
 }
 
-type Sizes = Record<"base" | "entries" | "layers" | "removed" | "hidden" | "changed", number>;
+type Sizes = Record<"base" | "entries" | "refs" | "layers" | "removed" | "hidden" | "changed", number>;
 
-/** Totals of the base with its slices, and of the layers. All are bytes, except `entries` and `removed`. */
+/** Totals of the base with its slices, and of the layers. All are bytes, except `entries`, `refs` and `removed`. */
 function sizesOf(tables: readonly Table[]): Sizes {
-  const sizes = { base: 0, entries: 0, layers: 0, removed: 0, hidden: 0, changed: 0 };
-  for (const { isLayer, byteLength, items, removed, hidden } of tables) {
+  const sizes = { base: 0, entries: 0, refs: 0, layers: 0, removed: 0, hidden: 0, changed: 0 };
+  for (const { isLayer, byteLength, items, layout, removed, hidden } of tables) {
     sizes[isLayer ? "layers" : "base"] += byteLength;
     if (!isLayer) sizes.entries += items.count;
+    if (!isLayer) sizes.refs += layout.refs?.length ?? 0;
     sizes.removed += removed.length;
     sizes.hidden += hidden;
   }

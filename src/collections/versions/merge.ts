@@ -8,6 +8,7 @@ import { Builder } from "../write/builder.ts";
 import { KEYS_PER_STEP } from "../write/index-builder.ts";
 import { Merger, materialize } from "../write/merger.ts";
 import { Usage } from "../write/usage.ts";
+import { releasedByMerge } from "./held-bytes.ts";
 
 /** A merged table whose entries have not been copied yet. */
 export type Plan = Layout<Gathered>;
@@ -79,7 +80,8 @@ function* mergeLayers(stack: Stack, start: number): Generator<void, Plan> {
     });
   }
   // Entries that one of these layers overrode in another are dropped by the merge.
-  const hidden = layers.reduce((sum, layer) => sum + layer.hidden - layer.entryBytes, merger.entryBytes);
+  const staying = merger.entryBytes - releasedByMerge(below, layers, merger.refs);
+  const hidden = layers.reduce((sum, layer) => sum + layer.hidden - layer.entryBytes, staying);
   const plan = yield* merger.finish(stack.base.seed, LAYER_SLOTS_PER_ENTRY);
   return layerOf(stack.base, plan, { positions, removed, hidden: Math.max(hidden, 0) });
 }
@@ -102,7 +104,7 @@ export function* sliceOf(base: Table, from: number, share: number): Generator<vo
   return newTable(base, { ...layout, version: 2, positions, removed: new Uint32Array(0), slice: true }, base.stores);
 }
 
-function* inSteps(count: number, work: (index: number) => void): Generator<void> {
+export function* inSteps(count: number, work: (index: number) => void): Generator<void> {
   for (let start = 0; start < count; start += KEYS_PER_STEP) {
     if (start > 0) yield;
     forEachIndex(start, Math.min(start + KEYS_PER_STEP, count), work);

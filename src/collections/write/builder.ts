@@ -55,6 +55,10 @@ export class Builder {
     return this.#isLayer && this.#buffers.count === 0 && !this.#writer.hasRefs;
   }
 
+  get refs(): f.Layout["refs"] {
+    return this.#writer.refs;
+  }
+
   /** The size of the entries so far, with their large buffers. */
   get entryBytes(): number {
     return this.#entries.bytes + this.#buffers.bytes;

@@ -238,7 +238,7 @@ export class EntryCopier {
   }
 }
 
-function mayHaveRefs(message: Uint8Array): boolean {
+export function mayHaveRefs(message: Uint8Array): boolean {
   for (let i = 1; i < message.length; i++) if (message[i] === c.EXT_REFERENCE && c.isExt(message[i - 1]!)) return true;
   return false;
 }

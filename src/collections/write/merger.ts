@@ -34,6 +34,10 @@ export class Merger {
     return this.#entries.count;
   }
 
+  get refs(): f.Layout["refs"] {
+    return this.#writer.refs;
+  }
+
   /** The size of the entries so far, with their large buffers. */
   get entryBytes(): number {
     return this.#entries.bytes + this.#buffers.bytes;

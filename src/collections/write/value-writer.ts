@@ -103,6 +103,10 @@ export class ValueWriter extends ByteWriter {
     return this.#messages;
   }
 
+  get refs(): f.Layout["refs"] {
+    return this.#messages?.refs;
+  }
+
   get hasRefs(): boolean {
     return this.#messages !== null && this.#messages.refs.length > 0;
   }

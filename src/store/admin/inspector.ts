@@ -20,6 +20,7 @@ const MAX_CONTAINERS = 1000;
 const MAX_WAIT_ROWS = 1024;
 /** Bounds the cost of `partsOf`, because reading an object takes a handle for each of its refs. */
 const MAX_INSPECTED_REFS = 1024;
+const MAX_MEASURED_OBJECTS = 256;
 
 /** What a process waits for: an object or a name, space, or events. */
 export type Wait = (typeof Waits)[number];
@@ -78,6 +79,20 @@ export class Inspector {
   referencesOf(ref: ObjectRef): ObjectRef[] | undefined {
     if (this.#codec.busy) return this.#codec.reentrant(() => this.referencesOf(ref));
     return this.#withMessage(ref, ({ references }) => [...references]);
+  }
+
+  /** Estimates the size of an object and of its share of what it contains, from at most `budget` objects. */
+  sizeWithContents(ref: ObjectRef, budget = MAX_MEASURED_OBJECTS, isContent = false): number {
+    const info = this.objectInfo(ref);
+    if (info?.state !== "sealed" && info?.state !== "spilled") return 0;
+    const contents = info.references > 0 && budget > 1 ? (this.referencesOf(ref) ?? []) : [];
+    const samples = Math.min(contents.length, Math.ceil((budget - 1) / 2));
+    let { bytes } = info;
+    for (let i = 0; i < samples; i++) {
+      const sample = contents[Math.floor((i * contents.length) / samples)]!;
+      bytes += (this.sizeWithContents(sample, Math.floor((budget - 1) / samples), true) * contents.length) / samples;
+    }
+    return isContent ? bytes / Math.max(1, info.contained) : bytes;
   }
 
   /** The first `bytes` of an object's encoded value, as Latin-1. Empty if it is shorter, or not in memory. */
