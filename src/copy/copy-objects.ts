@@ -1,10 +1,11 @@
 import { FreedError, NotSealedError, ObjectLostError, SpillError, TimedOutError } from "../base/errors.ts";
+import { envelopeOf, isPart } from "../codec/wire/envelope.ts";
 import type { EncodedValue } from "../object/item.ts";
 import { idText, type ObjectRef } from "../object/ref.ts";
 import { attachmentOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
-import { PART_FETCH_TIMEOUT_MS } from "../store/timeouts.ts";
 import { applied, type Flattened, flattenMessage } from "./flatten.ts";
+import { type Base, Pruner } from "./prune.ts";
 import { partRefsOf } from "./stored-parts.ts";
 
 /** An object being copied. `K` is the type of the key that identifies a finished copy. */
@@ -35,11 +36,12 @@ interface Copy<K> {
   readonly loss: Error | undefined;
 }
 
-/** The form in which objects are copied. */
-export interface CopyForm {
-  /** Whether parts are copied as objects of their own, rather than merged into the values. */
-  sharesParts: boolean;
-}
+/** The form in which objects are copied. Neither has the deleted or replaced entries of collections. */
+export type CopyForm =
+  /** Parts are merged into the values. */
+  | { sharesParts: false }
+  /** Bases are objects of their own. `pause` is called between the steps of rewriting one. */
+  | { sharesParts: true; pause(): Promise<void> | undefined };
 
 /** An object whose contents are being copied. */
 interface OpenObject<K> {
@@ -50,22 +52,27 @@ interface OpenObject<K> {
   /** Set on the first read, after merging any parts, because that changes the references. */
   references?: readonly ObjectRef[];
   flattened?: Flattened;
-  parts?: ReadonlyMap<number, ObjectRef>;
+  /** Its parts, by their indexes among the references. */
+  bases?: ReadonlyMap<number, Base>;
+  /** Set if it is such a part. */
+  readonly base?: Base | undefined;
+  /** Whether other objects may contain its contents, even those that it alone contains in the store. */
+  sharesContents: boolean;
   loss?: Error | undefined;
 }
 
 /** Copies each object once, after the objects that it contains. A ref whose object cannot be read becomes a dead one. */
 export class ObjectCopier<K> {
   readonly #store: Store;
-  readonly #form: CopyForm;
+  readonly #pruner: Pruner | undefined;
   readonly #target: CopyTarget<K>;
   /** Copies that several objects may contain. */
-  readonly #copies = new Map<string, Copy<K>>();
+  readonly #copies = new Map<string | Base, Copy<K>>();
 
   /** `store` must come from `openMessages`. From now on, it reads spilled objects from disk without restoring them. */
   constructor(store: Store, form: CopyForm, target: CopyTarget<K>) {
     this.#store = store;
-    this.#form = form;
+    this.#pruner = form.sharesParts ? new Pruner(store, form.pause) : undefined;
     this.#target = target;
     attachmentOf(store).spilled.readsFromDisk = true;
   }
@@ -79,9 +86,7 @@ export class ObjectCopier<K> {
     let copy = isContained ? this.#copies.get(idText(root)) : undefined;
     if (copy !== undefined) return copy;
     // Iterative, because deeply nested objects would overflow the call stack.
-    const open: OpenObject<K>[] = [
-      { ref: root, containers: isContained ? this.#containersOf(root) : "none", contained: [] },
-    ];
+    const open = [openObject<K>(root, isContained ? this.#containersOf(root) : "none")];
     for (let top = open.at(-1); top !== undefined; top = open.at(-1)) {
       if (copy !== undefined) top.contained.push(copy.key);
       top.loss ??= copy?.loss;
@@ -90,10 +95,9 @@ export class ObjectCopier<K> {
         copy = await this.#advance(open, open.length === 1 ? copyRoot : this.#target.copy);
         continue;
       }
-      copy = this.#copies.get(idText(ref));
-      // Objects inside a shared object count as shared too: a loader that stores it again also needs them again.
-      if (copy === undefined)
-        open.push({ ref, containers: top.containers === "many" ? "many" : this.#containersOf(ref), contained: [] });
+      const base = top.bases?.get(top.contained.length);
+      copy = this.#copies.get(base ?? idText(ref));
+      if (copy === undefined) open.push(openObject(ref, top.sharesContents ? "many" : this.#containersOf(ref), base));
     }
     return copy!;
   }
@@ -101,24 +105,28 @@ export class ObjectCopier<K> {
   /** Reads the last open object, and copies it unless its contents must come first. */
   async #advance(open: OpenObject<K>[], copy: CopyTarget<K>["copy"]): Promise<Copy<K> | undefined> {
     const top = open.at(-1)!;
-    const { ref, contained, containers, loss } = top;
+    const { ref, base, contained, containers, loss } = top;
+    const advance = async (message: EncodedValue) => {
+      top.references ??= message.references;
+      if (contained.length < top.references.length) return undefined;
+      const done = { key: await copy({ ref, message, contained, containers, loss }), loss };
+      if (containers === "many") this.#copies.set(base ?? idText(ref), done);
+      if (base !== undefined) base.message = undefined;
+      open.pop();
+      return done;
+    };
     try {
+      if (base?.message !== undefined) return await advance(applied(this.#store, undefined, base.message));
       return await this.#store.lease(ref).useInternally(async leased => {
         const stored = leased as EncodedValue;
         if (top.references === undefined) await this.#open(top, stored);
-        const message = top.flattened === undefined ? stored : applied(this.#store, stored, top.flattened);
-        top.references ??= message.references;
-        if (contained.length < top.references.length) return undefined;
-        const done = { key: await copy({ ref, message, contained, containers, loss }), loss };
-        if (containers === "many") this.#copies.set(idText(ref), done);
-        open.pop();
-        return done;
+        return await advance(top.flattened === undefined ? stored : applied(this.#store, stored, top.flattened));
       });
     } catch (error) {
       if (!isUnreadable(this.#store, error)) throw error;
       let failed = open.pop()!.ref;
       // A value cannot be decoded without one of its parts.
-      if (open.at(-1)?.parts?.has(open.at(-1)!.contained.length)) failed = open.pop()!.ref;
+      if (open.at(-1)?.bases?.has(open.at(-1)!.contained.length)) failed = open.pop()!.ref;
       if (open.length === 0) throw error;
       const key = await this.#target.dead(failed, open.at(-1)!.containers === "many" ? "many" : "one", error);
       return { key, loss: isLoss(this.#store, failed, error) ? error : undefined };
@@ -130,16 +138,24 @@ export class ObjectCopier<K> {
   }
 
   async #open(object: OpenObject<K>, stored: EncodedValue): Promise<void> {
-    const parts = partRefsOf(stored);
-    if (parts.size === 0) return;
-    if (!this.#form.sharesParts) {
+    // Python may write the layers of a version in place, so an object without parts can have them too.
+    if (envelopeOf(stored.inband) === undefined || isPart(stored.inband)) return;
+    if (this.#pruner === undefined) {
       object.flattened = await flattenMessage(this.#store, stored);
       return;
     }
-    object.parts = parts;
-    // Parts may be on another node.
-    await this.#store.wait([...parts.values()], { timeout: PART_FETCH_TIMEOUT_MS });
+    // The entries of one part may end up in several objects.
+    object.sharesContents ||= partRefsOf(stored)
+      .values()
+      .some(part => this.#target.isShared(part));
+    const pruned = await this.#pruner.prune(stored, object.sharesContents);
+    if (pruned !== undefined) [object.flattened, object.bases] = [pruned.message, pruned.bases];
   }
+}
+
+function openObject<K>(ref: ObjectRef, containers: Containers, base?: Base): OpenObject<K> {
+  // Objects inside a shared object count as shared too: a loader that stores it again also needs them again.
+  return { ref, containers, base, contained: [], sharesContents: containers === "many" };
 }
 
 /**

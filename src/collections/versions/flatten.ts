@@ -6,6 +6,7 @@ import { EncodeError } from "../../codec/wire/errors.ts";
 import { Substitute } from "../../codec/wire/parts.ts";
 import { type Layered, type Layout, MAX_TABLES, MODULE } from "../format.ts";
 import { type CollectionName, Entries } from "../read/entries.ts";
+import type { Stack } from "../read/stack.ts";
 import { plainLayout } from "./stored.ts";
 
 /** An `InertDecoder` that passes the layout of each collection in a message through `convert`. */
@@ -30,6 +31,20 @@ export class FlatteningDecoder extends LayoutDecoder {
     const layout = plainLayout(new Entries(name as CollectionName, stored, undefined));
     this.version = Math.max(this.version, layout.version);
     return layout;
+  }
+}
+
+/** Lists the collections of a stored message that consist of several tables or of parts. */
+export class VersionsDecoder extends LayoutDecoder {
+  /** `replace` sets the tables that the decoded value has for the collection. */
+  readonly versions: { readonly stack: Stack; replace(parts: readonly object[]): void }[] = [];
+
+  protected override convert(stored: Layout, name: string): Layout {
+    if (!("parts" in stored)) return stored;
+    const { stack } = new Entries(name as CollectionName, stored, undefined);
+    const result = { version: stored.version };
+    this.versions.push({ stack, replace: parts => Object.assign(result, { parts }) });
+    return result as Layout;
   }
 }
 

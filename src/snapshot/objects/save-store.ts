@@ -32,6 +32,9 @@ import { countRecord } from "../records.ts";
 /** Named objects that don't fit a small record are saved in batches of this size, each sorted by slot. */
 const BATCH = 1024;
 
+/** A step of a merge is long enough to check the time after each. */
+const STEPS_PER_MERGE_STEP = 64;
+
 export const MAX_REPORTED_NAMES = 1000;
 
 /** What `save` has written. */
@@ -144,7 +147,7 @@ class Saver {
     this.#pace = new Pace(() => onPause?.(this.count - this.deadRefs));
     this.#copier = new ObjectCopier(
       store,
-      { sharesParts: true },
+      { sharesParts: true, pause: () => (this.#pace.isDue(STEPS_PER_MERGE_STEP) ? this.#pace.pause() : undefined) },
       {
         copy: object => this.#write(object),
         dead: (ref, containers, cause) => {
