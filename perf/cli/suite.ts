@@ -34,6 +34,7 @@ const ORDER = [
   "pass-refs",
   "ycsb",
   "collection-updates",
+  "writers",
   "csv",
   "everyday",
   "messages",

@@ -135,6 +135,16 @@ function records(runtime: Runtime): Selection[] {
     ...[2, 20, 200].map(kb =>
       row(`Change a record of ${kb} KB in a map of 40 MB`, "everyday:large", `update a record of ${kb} KB`, "lmdb"),
     ),
+    ...["a name for each", "SharedMap, update", "SharedMap, updateAsync"].flatMap(way =>
+      ["one process", "four processes"].map(processes =>
+        row(
+          `Change one of 200,000 records: ${way}, ${processes}`,
+          "writers",
+          `update one of 200,000 records, ${way}, ${processes}`,
+          "lmdb",
+        ),
+      ),
+    ),
     hit,
     ...withRedis(hit),
     row("Encode a page of 50 records", "everyday:read", "encode a page of 50 records", "msgpackr, records"),
