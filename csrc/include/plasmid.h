@@ -356,14 +356,18 @@ PLASMID_API int32_t plasmid_put_if(plasmid_store *store, uint32_t structure, uin
 /* Returns a new ticket, which is positive. */
 PLASMID_API int32_t plasmid_turn_ticket(plasmid_store *store);
 
+#define PLASMID_TURN_ASYNC (-1)
+#define PLASMID_TURN_WATCH (-2)
+
 /* Returns 1 if no other updater of exchange.name is ahead of `ticket` (0: none), else 0. A turn lasts for `hold_ms` from
  * the last such call, or until its process dies or is stopped. Before it returns 0, sleeps for up to `block_ms` until
- * some turn ends. An asynchronous caller passes -1; only then does it wait for turns of its own thread. A waiter keeps
- * its place by calling at least every 100 ms. */
+ * some turn ends. An asynchronous caller passes PLASMID_TURN_ASYNC; only then does it wait for turns of its own thread.
+ * With PLASMID_TURN_WATCH and a ticket, its event loop is also woken when the turn before it ends. A waiter keeps its
+ * place by calling at least every 100 ms, or every 5 ms if it is asynchronous. A later call regains that place. */
 PLASMID_API int32_t plasmid_turn_wait(plasmid_store *store, uint32_t name_bytes, uint32_t ticket, uint32_t hold_ms,
                                       int32_t block_ms);
 
-/* Ends the ticket's turn, or its wait for one. */
+/* Ends the ticket's turn, or its wait for one, and wakes the next updater. */
 PLASMID_API int32_t plasmid_turn_end(plasmid_store *store, uint32_t ticket);
 
 /* Creates a draft, copying its in-band bytes and every buffer that has an address. Returns the draft's token. An

@@ -24,7 +24,7 @@ from .errors import InvalidArgumentError, PlasmidError, TimedOutError
 from .types import undefined
 
 # These match TURN_MS and UPDATE_RETRY_MS in src/store/timeouts.ts, which explains them.
-_WASTED_S, _PATIENCE_S, _SLACK_S, _POLL_MS = 0.001, 0.05, 0.05, 10
+_BRIEF_S, _SLACK_S, _POLL_MS = 0.005, 0.05, 10
 _RETRY_S, _MAX_LOST_TURNS = 3.0, 10
 
 _UNBOUND = (0, 0, 0, 0, 0)
@@ -32,7 +32,7 @@ _UNBOUND = (0, 0, 0, 0, 0)
 
 @dataclass
 class Update:
-    """One call of `Store.update`. If it loses too often, it queues for a turn."""
+    """One call of `Store.update`. If it collides with another, it queues for a turn."""
 
     _store: RefOwner
     _pool: Pool
@@ -50,7 +50,7 @@ class Update:
         consumed: dict[int, tuple[object, Stream]] = {}
         try:
             while wasted < _RETRY_S or lost_turns < _MAX_LOST_TURNS:
-                pool.run(self._wait, 0 if wasted >= _WASTED_S else _PATIENCE_S)
+                pool.run(self._wait, wasted > 0)
                 begin = time.monotonic()
                 contents, owner = pool.run(self._read)
                 old = _fresh(default) if contents is None else self._decode(contents)
@@ -90,18 +90,16 @@ class Update:
             f"the function of an update returned {what}", self._pool.name, repr(self._name)
         )
 
-    def _wait(self, session: Session, patience: float) -> None:
-        """Blocks until an attempt may begin. Takes a ticket after `patience` seconds."""
-        enqueue_at = time.monotonic() + patience
-        while True:
-            if not self._ticket and time.monotonic() >= enqueue_at:
-                self._ticket = session.check(core.turn_ticket(session.at))
-            if self._is_next(session, _POLL_MS):
-                return
+    def _wait(self, session: Session, has_lost: bool) -> None:
+        """Blocks until an attempt may begin."""
+        if not has_lost and self._is_next(session, 0):
+            return
+        self._ticket = self._ticket or session.check(core.turn_ticket(session.at))
+        while not self._is_next(session, _POLL_MS):
             session.serve_request()  # the update whose turn it is may be waiting for space
 
     def _is_next(self, session: Session, block_ms: int) -> bool:
-        hold_ms = math.ceil(1000 * (2 * self._longest + _SLACK_S))
+        hold_ms = math.ceil(1000 * (2 * self._longest + _SLACK_S if self._longest else _BRIEF_S))
         size = session.write_name(self._name)
         return session.check(core.turn_wait(session.at, size, self._ticket, hold_ms, block_ms)) == 1
 

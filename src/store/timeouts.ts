@@ -8,20 +8,31 @@ export const UPDATE_RETRY_MS = 3000;
 
 /** The timing of an update's turn; see `update/turn.ts`. */
 export const TURN_MS = {
-  /** An update queues for a turn once its failed attempts have taken this long. */
+  /** Shorter attempts race, because repeating one costs less than a wake-up. Longer ones queue as soon as they collide. */
+  cheap: 0.025,
+  /** A cheap update queues for a turn once its failed attempts have taken this long. */
   wasted: 1,
-  /** An update also queues after waiting this long. If it queued at once, a busy name's queue would never drain. */
+  /** It also queues after waiting this long. If it queued at once, a busy name's queue would never drain. */
   patience: 50,
-  /** A turn lasts this much longer than twice the update's longest attempt. */
+  /** A turn lasts this much longer than three times the usual reading and storing of the name. */
+  brief: 5,
+  /** After a failed attempt, it lasts this much longer than twice the update's longest one. */
   slack: 50,
+  /** Updates of one Store that follow each other closely share a turn for this long. It also limits a batch. */
+  slice: 10,
+  /** About what it costs to hand a turn to another process. */
+  handover: 0.05,
   /**
    * The minimum length of a turn after each step of a merge. It is long for a blocking merge, whose steps may wait for
    * other processes to release old versions. It is short for an asynchronous merge, which stalls if its thread blocks,
    * possibly on a turn held by a process that is itself waiting for this merge.
    */
   merge: { blocking: 5000, async: 500 },
-  /** The longest pause between two polls. A waiter then notices a turn that has expired or whose process is dead. */
-  poll: 10,
+  /**
+   * The pause between two polls, which notice a turn that has expired or whose process is dead. The core skips an
+   * asynchronous waiter after 5 ms without one.
+   */
+  poll: { blocking: 10, async: 2 },
 } as const;
 
 /** Default timeout of `getSync`. */

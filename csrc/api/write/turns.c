@@ -4,12 +4,16 @@
  * never data, and the table needs neither the lock nor recovery. Anyone may remove a row that has expired, or whose
  * process is dead or stopped. If its updater comes back, it enters the row again with the same ticket. */
 #include "api/store.h"
+#include "api/wait/watches.h"
 #include "object/table/name_index.h"
 #include "platform/time/clock.h"
 #include "platform/threads/futex.h"
 #include "platform/threads/thread.h"
+#include "segment/wait/waiters.h"
 
-#define WAITER_MS 100u /* a waiter that has not polled for this long is skipped; its event loop may be blocked */
+/* A waiter that has not polled for this long is skipped. An event loop may be busy with other work when its turn comes. */
+#define BLOCKING_WAITER_MS 100u
+#define ASYNC_WAITER_MS 5u
 #define MAX_HOLD_MS (1u << 30)
 #define NO_ROW PM_TURN_ROWS
 #define PM_TURN_ROWS 64u
@@ -105,7 +109,8 @@ static uint32_t first_row(pm_turns *turns, uint32_t hash, uint64_t *first_word) 
 	return first;
 }
 
-static bool is_next(const pm_client *client, const updater *self) {
+/* If another updater is ahead, sets *expiry_ms to the time at which the first row expires. */
+static bool is_next(const pm_client *client, const updater *self, uint32_t *expiry_ms) {
 	pm_turns *turns = turns_of(client);
 	for (uint32_t removed = 0; removed < PM_TURN_ROWS; removed++) {
 		uint64_t word = 0;
@@ -113,6 +118,7 @@ static bool is_next(const pm_client *client, const updater *self) {
 		if (row == NO_ROW || (self->ticket != 0 && !is_before(ticket_of(word), self->ticket)))
 			return true;
 		const uint32_t owner = pm_load_relaxed(&turns->rows[row].owner);
+		*expiry_ms = (uint32_t)word;
 		/* An update of this thread cannot finish while the thread blocks. */
 		if (owner == client->lock_word)
 			return self->blocks && pm_load_relaxed(&turns->rows[row].thread) == self->thread;
@@ -145,13 +151,25 @@ PLASMID_API int32_t plasmid_turn_wait(plasmid_store *store, uint32_t name_bytes,
 	                      .ticket = ticket,
 	                      .thread = (uint64_t)(uintptr_t)pm_thread_self(),
 	                      .blocks = block_ms >= 0};
-	const uint32_t ends = pm_load(&turns->ends);
-	const bool may_go = is_next(client, &self);
-	if (ticket != 0)
-		renew_row(client, &self, !may_go ? WAITER_MS : hold_ms < MAX_HOLD_MS ? hold_ms : MAX_HOLD_MS);
-	if (!may_go && block_ms > 0)
-		pm_futex_wait(&turns->ends, ends, (uint64_t)block_ms * 1000000u);
-	return may_go;
+	const uint32_t waiter_ms = self.blocks ? BLOCKING_WAITER_MS : ASYNC_WAITER_MS;
+	uint32_t ends, expiry_ms = 0;
+	do {
+		ends = pm_load(&turns->ends);
+		const bool may_go = is_next(client, &self, &expiry_ms);
+		if (ticket != 0)
+			renew_row(client, &self, !may_go ? waiter_ms : hold_ms < MAX_HOLD_MS ? hold_ms : MAX_HOLD_MS);
+		if (may_go)
+			return 1;
+		if (block_ms == PLASMID_TURN_WATCH)
+			pm_watch_anything(store);
+		/* A turn that has ended meanwhile may have missed this row, and so sent no wake-up. */
+	} while (block_ms == PLASMID_TURN_WATCH && pm_load(&turns->ends) != ends);
+	if (block_ms <= 0)
+		return 0;
+	const uint32_t left_ms = expiry_ms + 1 - (uint32_t)pm_monotonic_ms();
+	if ((int32_t)left_ms > 0)
+		pm_futex_wait(&turns->ends, ends, (uint64_t)(left_ms < (uint32_t)block_ms ? left_ms : (uint32_t)block_ms) * 1000000u);
+	return 0;
 }
 
 PLASMID_API int32_t plasmid_turn_end(plasmid_store *store, uint32_t ticket) {
@@ -161,9 +179,13 @@ PLASMID_API int32_t plasmid_turn_end(plasmid_store *store, uint32_t ticket) {
 	pm_turns *turns = turns_of(store->client);
 	uint64_t word;
 	const uint32_t row = find_row(turns, ticket, &word);
+	const uint32_t hash = row == NO_ROW ? 0 : pm_load_relaxed(&turns->rows[row].hash);
 	if (row != NO_ROW)
 		remove_row(turns, row, word);
 	pm_add(&turns->ends, 1);
 	pm_futex_wake(&turns->ends, INT32_MAX);
+	const uint32_t next = row == NO_ROW ? NO_ROW : first_row(turns, hash, &word);
+	if (next != NO_ROW)
+		pm_wake_word(store->client, pm_load_relaxed(&turns->rows[next].owner));
 	return 0;
 }

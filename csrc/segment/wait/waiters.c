@@ -92,6 +92,12 @@ void pm_wake_own(pm_client *client) {
 	wake_client(client, client->slot, true);
 }
 
+void pm_wake_word(pm_client *client, uint32_t word) {
+	const uint32_t record = (word >> 20) - 1;
+	if (record < client->plan.max_clients)
+		wake_client(client, record, false);
+}
+
 void pm_wake_all(pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++)
 		if (pm_load(&client->records[i].state) == PM_CLIENT_ACTIVE)

@@ -65,6 +65,9 @@ void pm_deliver_wakeups(pm_client *client, pm_pending_wakeups pending_wakeups);
 /* Wakes this client's threads and event loops immediately. */
 void pm_wake_own(pm_client *client);
 
+/* Wakes the waiting threads and event loops of the client with this lock word. Lock-free. */
+void pm_wake_word(pm_client *client, uint32_t word);
+
 /* Wakes the threads and event loops of all clients immediately. */
 void pm_wake_all(pm_client *client);
 

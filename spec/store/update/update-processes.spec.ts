@@ -1,9 +1,12 @@
 import { expect, test } from "bun:test";
+import { SharedMap } from "../../../src/collections/index.ts";
 import type { Store } from "../../../src/index.ts";
+import { useClock } from "../../../src/runtime/time/clock.ts";
+import { realClock } from "../../../src/runtime/time/real-clock.ts";
 import { scaled } from "../../support/long.ts";
 import { pauseOutsideLock } from "../../support/pause.ts";
-import { until } from "../../support/until.ts";
-import { cleanUpAfterEach, directory, freshStore } from "../fresh.ts";
+import { FOREVER_MS, until } from "../../support/until.ts";
+import { cleanUpAfterEach, directory, freshStore, sameStore } from "../fresh.ts";
 import { type Io, startProcess } from "../process.ts";
 import { removeFoldersAfterEach, spillFolder } from "../spill-folder.ts";
 
@@ -80,6 +83,67 @@ test.each(["SIGKILL", "SIGSTOP"] as const)("updates wait until the process holdi
   else holder.signal(signal);
   store.update("n", count("writer"));
   expect(await updating).toEqual({ writer: 2 });
+});
+
+test("the end of a turn wakes the next asynchronous update, without a timer", async () => {
+  const store = freshStore();
+  const { segment, refs } = sameStore(store).internals;
+  const { core, at } = segment;
+  const ticket = core.plasmid_turn_ticket(at);
+  core.plasmid_turn_wait(at, refs.writeName("n"), ticket, 3_600_000, 0);
+  using _ = useClock({ ...realClock, startTimeout: work => realClock.startTimeout(work, FOREVER_MS) });
+  // A waiter that has not polled for 5 ms has lost its place, which a busy machine can cause. Then try again.
+  let isStored = false;
+  const updating = store.updateAsync("n", count("writer")).then(() => (isStored = true));
+  while (!isStored) {
+    core.plasmid_turn_wait(at, refs.writeName("n"), ticket, 3_600_000, 0);
+    store.internals.waits.poll();
+    core.plasmid_turn_end(at, ticket);
+    await Bun.sleep(20);
+  }
+  await updating;
+  expect(store.peek("n")).toEqual({ writer: 1 });
+});
+
+/** Adds 1 to 8 entries of a map, 25 times each, with a function that fails in between. */
+async function updateEntries({ plasmid, say }: Io, name: string, directory: string, isAsync: boolean) {
+  const store = plasmid.Store.open(name, { directory });
+  type State = { total: number; map: SharedMap<number, number> };
+  const totals: number[] = [];
+  const work = async (key: number) => {
+    for (let i = 0; i < 50; i++) {
+      const change = (state?: State) => {
+        state!.total++;
+        state!.map = state!.map.with([[key, state!.map.get(key)! + 1]]);
+        if (i % 2 === 1) throw key;
+        return state!;
+      };
+      try {
+        totals.push((isAsync ? await store.updateAsync("n", change) : store.update("n", change)).total);
+      } catch (error) {
+        if (error !== key) throw error;
+      }
+    }
+  };
+  say("ready");
+  await store.get("go");
+  await Promise.all(Array.from({ length: 8 }, (_, key) => work(key)));
+  say(totals);
+}
+
+test("each update of many processes gets its own result, and failed ones leave nothing", async () => {
+  const store = freshStore();
+  const writers = scaled(4, 16);
+  store.update("n", () => ({ total: 0, map: SharedMap.from(Array.from({ length: 5000 }, (_, i) => [i, 0] as const)) }));
+  const children = Array.from({ length: writers }, (_, i) =>
+    startProcess(updateEntries, store.name, directory, i % 4 > 0),
+  );
+  for (const child of children) await child.line();
+  store.put(1, { name: "go" });
+  const totals = (await Promise.all(children.map(child => child.json<number[]>()))).flat();
+  expect(totals.sort((a, b) => a - b)).toEqual(Array.from({ length: 200 * writers }, (_, i) => i + 1));
+  const { map } = store.peek<{ map: SharedMap<number, number> }>("n")!;
+  expect(map.values().take(9).toArray()).toEqual([...Array(8).fill(25 * writers), 0]);
 });
 
 test.each(["update", "updateAsync"] as const)("%s reads and replaces spilled values", async method => {

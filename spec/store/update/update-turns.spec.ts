@@ -3,7 +3,6 @@ import { describe, expect, spyOn, test } from "bun:test";
 import { AbortedError, type Store } from "../../../src/index.ts";
 import { now, useClock } from "../../../src/runtime/time/clock.ts";
 import { PUT_ASYNC_TIMEOUT_MS, TURN_MS, UPDATE_RETRY_MS } from "../../../src/store/timeouts.ts";
-import { Turn, Turns } from "../../../src/store/update/turn.ts";
 import { SimulatedClock } from "../../support/simulated-clock.ts";
 import { cleanUpAfterEach, freshStore } from "../fresh.ts";
 
@@ -77,6 +76,20 @@ class Script implements Disposable {
     return ms;
   }
 
+  /** Lets an update lose once. Its attempts take `ms` each. */
+  async collide(ms: number): Promise<void> {
+    let calls = 0;
+    const change = () => {
+      if (calls++ === 0) return this.loseAfter(ms);
+      this.block(ms);
+      return 0;
+    };
+    this.store.update("n", change);
+    await this.clock.advance(0);
+    this.block(TURN_MS.slice);
+    this.polls.length = this.endedTickets.length = 0;
+  }
+
   /** Runs the timers of one second, within which `work` must settle. */
   async settle<T>(work: Promise<T>): Promise<T> {
     let isSettled = false;
@@ -97,6 +110,8 @@ const FORMS: [string, (store: Store, change: () => number) => Promise<number>, n
 ];
 
 describe.each(FORMS)("%s", (form, update, limitMs) => {
+  const pollMs = form === "update" ? TURN_MS.poll.blocking : TURN_MS.poll.async;
+
   test("checks for another update's turn before and after its function, without taking a ticket", async () => {
     using script = new Script();
     expect(await script.settle(update(script.store, () => script.polls.length))).toBe(1);
@@ -105,15 +120,22 @@ describe.each(FORMS)("%s", (form, update, limitMs) => {
     expect([script.polls, script.endedTickets]).toEqual([[poll, poll], []]);
   });
 
-  test.each([TURN_MS.patience - 20, TURN_MS.patience + 50])("waits out another update's %d ms turn", async turnMs => {
+  test.each([
+    ["at once", 1, 30, 0],
+    ["not at all if it is cheap", 0.001, TURN_MS.patience - 20, undefined],
+    ["late if it is cheap", 0.001, TURN_MS.patience + 50, TURN_MS.patience],
+  ])("waits out another update's turn, and queues %s", async (_, attemptMs, turnMs, queuesAtMs) => {
     using script = new Script();
-    script.isNext = ({ atMs }) => atMs >= turnMs;
+    await script.collide(attemptMs);
+    const begin = script.elapsedMs;
+    script.isNext = ({ atMs }) => atMs - begin >= turnMs;
     const calls: number[] = [];
-    await script.settle(update(script.store, () => calls.push(script.elapsedMs)));
+    await script.settle(update(script.store, () => calls.push(script.elapsedMs - begin)));
     expect(calls).toHaveLength(1);
-    expect(calls[0]).toBeWithin(turnMs, turnMs + TURN_MS.poll);
+    expect(calls[0]).toBeWithin(turnMs, turnMs + pollMs + 1);
     const queuedAt = script.polls.find(({ ticket }) => ticket !== 0)?.atMs;
-    expect(queuedAt).toBe(turnMs > TURN_MS.patience ? TURN_MS.patience : undefined);
+    if (queuesAtMs === undefined) expect(queuedAt).toBeUndefined();
+    else expect(queuedAt! - begin).toBeWithin(queuesAtMs, queuesAtMs + pollMs + 1);
     expect(script.endedTickets).toEqual(script.tickets);
   });
 
@@ -122,7 +144,7 @@ describe.each(FORMS)("%s", (form, update, limitMs) => {
     script.isNext = ({ atMs }) => atMs >= 500;
     await script.settle(update(script.store, () => 1));
     const times = script.polls.map(({ atMs }) => atMs).filter(atMs => atMs > 300 && atMs < 500);
-    expect(new Set(times.slice(1).map((atMs, i) => Math.round(atMs - times[i]!)))).toEqual(new Set([TURN_MS.poll]));
+    expect(new Set(times.slice(1).map((atMs, i) => Math.round(atMs - times[i]!)))).toEqual(new Set([pollMs]));
   });
 
   test("discards its result if another update's turn has begun meanwhile", async () => {
@@ -132,19 +154,55 @@ describe.each(FORMS)("%s", (form, update, limitMs) => {
     expect([await script.settle(update(script.store, () => ++calls)), script.store.peek("n")]).toEqual([2, 2]);
   });
 
-  test.each([0, 20])("queues once its attempts have wasted enough time, not counting a wait of %d ms", async waitMs => {
-    using script = new Script();
-    script.isNext = ({ atMs }) => atMs >= waitMs;
-    const durations = [TURN_MS.wasted / 2, TURN_MS.wasted / 2, 30, 5];
+  async function holdsOf(script: Script, lostMs: number[]): Promise<number[]> {
     const holds: number[] = [];
     const change = () => {
       holds.push(script.polls.at(-1)!.holdMs);
-      if (durations.length > 0) script.loseAfter(durations.shift()!);
+      if (lostMs.length > 0) script.loseAfter(lostMs.shift()!);
       return 1;
     };
     await script.settle(update(script.store, change));
-    expect(holds).toEqual([0, 0, ...[TURN_MS.wasted, 60, 60].map(ms => ms + TURN_MS.slack)]);
+    return holds;
+  }
+
+  test("queues after one failed attempt, for a turn that fits its longest", async () => {
+    using script = new Script();
+    expect(await holdsOf(script, [1, 30, 5])).toEqual([0, ...[2, 60, 60].map(ms => ms + TURN_MS.slack)]);
     expect([script.tickets.length, script.endedTickets]).toEqual([1, script.tickets]);
+  });
+
+  test("races on if it is cheap, until its attempts have wasted enough time", async () => {
+    using script = new Script();
+    const holds = await holdsOf(script, Array(64).fill(TURN_MS.wasted / 64));
+    expect(holds).toEqual([...Array(64).fill(0), TURN_MS.slack + 1]);
+  });
+
+  test("gets only a brief first turn, however slow earlier functions were", async () => {
+    using script = new Script();
+    await script.collide(500);
+    script.isNext = () => script.polls.length > 1;
+    expect(await holdsOf(script, [])).toEqual([TURN_MS.brief]);
+  });
+
+  test.each([
+    ["follow each other closely share a turn for one slice", 0, TURN_MS.slice],
+    ["pause in between hand over each turn", 3, 1],
+  ])("updates that %s", async (_, pauseMs, updatesPerTurn) => {
+    using script = new Script();
+    await script.collide(0.125);
+    script.isNext = ({ ticket }) => ticket !== 0;
+    const tickets: number[] = [];
+    const change = () => {
+      script.block(0.125);
+      return tickets.push(script.polls.at(-1)!.ticket);
+    };
+    const run = async () => {
+      for (let i = 0; i < 32 * TURN_MS.slice; i++, script.block(pauseMs)) await update(script.store, change);
+    };
+    await script.settle(run());
+    const counts = Object.values(Object.groupBy(tickets, ticket => ticket)).map(group => group!.length);
+    expect(counts.at(-2)).toBe(pauseMs === 0 ? 8 * updatesPerTurn : updatesPerTurn);
+    expect(script.endedTickets).toEqual(script.tickets);
   });
 
   test.each([
@@ -166,7 +224,7 @@ test("a blocked update serves requests to collect garbage, which the turn's hold
   using script = new Script();
   using serve = spyOn(script.store.internals.gc, "serveRequest");
   script.isNext = () => serve.mock.calls.length >= 3;
-  expect(script.store.update("n", () => script.elapsedMs)).toBe(3 * TURN_MS.poll);
+  expect(script.store.update("n", () => script.elapsedMs)).toBe(3 * TURN_MS.poll.blocking);
 });
 
 test("updateAsync with a timeout keeps trying until then", async () => {
@@ -188,7 +246,7 @@ test("queued asynchronous updates leave the queue when they are aborted or time 
   const last = store.updateAsync("n", () => 1);
   await clock.advance(100);
   controller.abort();
-  await clock.advance(100 + TURN_MS.poll);
+  await clock.advance(100 + TURN_MS.poll.async);
   script.isNext = () => true;
   expect(await script.settle(Promise.all([aborted, late, last]))).toEqual([
     expect.any(AbortedError),
@@ -198,28 +256,23 @@ test("queued asynchronous updates leave the queue when they are aborted or time 
   expect([script.tickets.length, script.endedTickets]).toEqual([3, script.tickets]);
 });
 
-test("only the first of a Store's queued asynchronous updates polls, and it is woken when a turn ends", async () => {
+test("only the first of a Store's waiting asynchronous updates has a ticket, and it asks for a wake-up", async () => {
   using script = new Script();
-  const { segment, refs, gc } = script.store.internals;
-  const turns = new Turns(segment, refs, gc);
-  const begun: Turn[] = [];
-  const enqueue = async () => {
-    const turn = new Turn(turns, "n");
-    void turn.waitAsync({}, Infinity)!.then(() => begun.push(turn));
-    await script.clock.advance(2 * TURN_MS.patience);
-    return turn;
-  };
   script.isNext = () => false;
-  const queued = [await enqueue(), await enqueue()];
-  expect(script.tickets).toHaveLength(1);
-  script.isNext = ({ ticket }) => ticket === script.tickets[script.endedTickets.length];
-  await script.clock.advance(TURN_MS.poll);
-  queued.push(await enqueue());
-  expect([begun.length, script.tickets.length]).toEqual([1, 2]);
-  for (const [i, turn] of queued.entries()) {
-    expect([begun.length, begun.indexOf(turn)]).toEqual([i + 1, i]);
-    turn[Symbol.dispose]();
-    await script.clock.advance(0);
-  }
-  expect(turns.queues.size).toBe(0);
+  const updates = Array.from({ length: 5 }, () => script.store.updateAsync<number>("n", (count = 0) => count + 1));
+  await script.clock.advance(100);
+  expect([script.tickets.length, script.polls.at(-1)!.blockMs]).toEqual([1, -2]);
+  script.isNext = () => true;
+  expect(await script.settle(Promise.all(updates))).toEqual([1, 2, 3, 4, 5]);
+  expect([script.tickets.length, script.endedTickets]).toEqual([1, script.tickets]);
+});
+
+test("an update that blocks first ends the turns that its Store has kept", async () => {
+  using script = new Script();
+  await script.collide(1);
+  script.isNext = ({ ticket }) => ticket !== 0;
+  script.store.update("n", () => 1);
+  expect(script.endedTickets).toEqual([]);
+  script.store.update("other", () => script.endedTickets.length);
+  expect(script.store.peek("other")).toBe(1);
 });

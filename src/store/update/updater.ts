@@ -2,23 +2,30 @@ import { checkOptions } from "../../base/arguments.ts";
 import { isThenable } from "../../base/async/race.ts";
 import { PlasmidError, TimedOutError } from "../../base/errors.ts";
 import { RECREATE, type Recreatable } from "../../codec/wire/parts.ts";
-import type { Governor } from "../../gc/governor.ts";
 import { isConflict } from "../../native/failure.ts";
-import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
+import type { ObjectCodec } from "../../object/object-codec.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
 import { nextTurn, now } from "../../runtime/time/clock.ts";
-import type { PutOptions } from "../options.ts";
 import type { PendingReads } from "../read/pending-reads.ts";
 import { ReadMode } from "../read/read-mode.ts";
 import type { Resolver, Version } from "../read/resolver.ts";
-import type { Refs } from "../refs.ts";
 import { PUT_ASYNC_TIMEOUT_MS, UPDATE_RETRY_MS } from "../timeouts.ts";
 import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-options.ts";
 import { CONDITION, type PutCondition, updateOf } from "../write/put-condition.ts";
 import type { Writer } from "../write/writer.ts";
-import { Turn, Turns } from "./turn.ts";
+import { Batch, putOptionsFor } from "./batch.ts";
+import { Contentions } from "./contention.ts";
+import {
+  type Begun,
+  type Change,
+  LocalQueues,
+  type NamedPutOptions,
+  type Request,
+  type Updated,
+} from "./local-queue.ts";
+import { Turn, type TurnDeps } from "./turn.ts";
 import {
   checkDefined,
   checkResult,
@@ -33,42 +40,37 @@ const OPTIONS = "{ pin: false }";
 /** Thrown to abort a put when another update is ahead, and would repeat its merge or has already invalidated it. */
 const OVERTAKEN = Symbol("overtaken");
 
-interface Deps {
-  readonly segment: Segment;
-  readonly refs: Refs;
+/** The put of a batch has failed, so its leader must store its own result. */
+const SPLIT = Symbol("split");
+
+interface Deps extends TurnDeps {
+  readonly codec: ObjectCodec;
   readonly resolver: Resolver;
   readonly pendingReads: PendingReads;
   readonly writer: Writer;
-  readonly gc: Governor;
 }
 
-/** The outcome of an update. `ref` doesn't retain the new version. */
-export interface Updated {
-  readonly value: unknown;
-  readonly ref: ObjectRef;
-}
-
-type NamedPutOptions = PutOptions & { name: string; replace: true };
 type ReadBackMode = typeof ReadMode.BLOCKING | typeof ReadMode.IN_MEMORY;
-type Change = (old: never) => unknown;
 
 /** Replaces the value of a name with a function of it: reads, calls the function, and puts if the name is unchanged. */
 export class Updater {
   readonly #deps: Deps;
-  readonly #turns: Turns;
+  readonly #contentions: Contentions;
+  readonly #queues: LocalQueues;
   readonly #store: string;
   /** The collection that the last update stored. Weak, because it holds its parts. */
   #last: Weak<{ name: string; ref: ObjectRef; recreate: () => unknown }> | undefined;
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    this.#turns = new Turns(deps.segment, deps.refs, deps.gc);
+    this.#contentions = new Contentions(deps.segment);
+    this.#queues = new LocalQueues(deps.segment.name);
     this.#store = deps.segment.name;
   }
 
   /** Returns the turn for one update of the name. The caller must dispose of it. */
   turnFor(name: string): Turn {
-    return new Turn(this.#turns, name);
+    return new Turn(this.#deps, this.#contentions, name);
   }
 
   update(name: string, change: Change, options: UpdateOptions | undefined): Updated {
@@ -86,6 +88,7 @@ export class Updater {
   // A separate method, so that an update that waits for its turn does not retain the version of its failed attempt.
   #attempt(change: Change, options: NamedPutOptions, turn: Turn): Updated | undefined {
     const old = this.#current(options.name, ReadMode.BLOCKING);
+    turn.noteRead();
     const value = checkResult(change(old.value as never), this.#store, "use updateAsync");
     checkDefined(value, options.name, this.#store);
     return turn.mayPut() ? this.put(value, old, options, turn) : undefined;
@@ -104,36 +107,95 @@ export class Updater {
     return { value: this.#stored(options.name, ref, value, old, ReadMode.BLOCKING), ref };
   }
 
-  async updateAsync(name: string, change: Change, given: (UpdateOptions & WaitOptions) | undefined): Promise<Updated> {
+  /** With `isAlone`, the function gets a stored version, and `ref` identifies exactly its result. */
+  async updateAsync(
+    name: string,
+    change: Change,
+    given: (UpdateOptions & WaitOptions) | undefined,
+    isAlone = false,
+  ): Promise<Updated> {
     checkUpdate(change, this.#store);
     checkOptions(given, OPTIONS, UPDATE_ASYNC_OPTION_NAMES);
-    const options = { ...putOptionsOf(name, given), signal: given?.signal };
+    const options = { name, replace: true, pin: given?.pin, identity: given?.identity, signal: given?.signal } as const;
     const deadline = now() + timeoutOf(given);
-    const timeLeft = () => (deadline === Infinity ? PUT_ASYNC_TIMEOUT_MS : Math.max(0, deadline - now()));
-    using turn = this.turnFor(name);
-    // A separate function, for the same reason as `#attempt`.
-    const attempt = async (): Promise<Updated | undefined> => {
-      const old = this.#current(name, ReadMode.NON_BLOCKING);
-      const current = old.spilled ? await this.#restored(name, old, options, deadline) : old;
-      if (current === undefined) return undefined;
-      let value = change(current.value as never);
-      if (isThenable(value)) value = await within(Promise.resolve(value), "the update", options, deadline, this.#store);
-      checkDefined(value, name, this.#store);
-      if (!turn.mayPut(true)) return undefined;
-      const ref = await this.#putAsync(value, this.#conditionOf(old, turn, true), {
-        ...options,
-        timeout: timeLeft(),
-      });
-      if (ref !== undefined) return { value: this.#stored(name, ref, value, current, ReadMode.IN_MEMORY), ref };
-      return undefined;
-    };
-    for (; ; await this.#lost(turn, deadline)) {
-      checkSignal(options, this.#store);
-      const waiting = turn.waitAsync(options, deadline);
-      if (waiting !== undefined) await waiting;
-      const updated = await attempt();
-      if (updated !== undefined) return updated;
+    const request: Request = { change, options, deadline, spaceMs: PUT_ASYNC_TIMEOUT_MS, isAlone };
+    const queues = this.#queues;
+    let turn: Turn | undefined;
+    try {
+      for (let isFirst = true; ; isFirst = false) {
+        checkSignal(options, this.#store);
+        // An update with a ticket skips the local queue: those updates are behind it in the core, and would wait for it.
+        const entering = isFirst || !(turn!.hasTicket || queues.isLeader(request)) ? queues.enter(request) : undefined;
+        let answer = entering && (await entering);
+        if (answer !== undefined && "updated" in answer) return answer.updated;
+        if (answer !== undefined && "error" in answer) throw answer.error;
+        if (entering !== undefined) checkSignal(options, this.#store);
+        turn ??= this.turnFor(name);
+        if (turn.expectsBatch && !request.isAlone && answer === undefined && !queues.followerOf(request))
+          await nextTurn();
+        const waiting = answer === undefined ? turn.waitAsync(options, deadline) : turn.begin();
+        if (waiting !== undefined) await waiting;
+        queues.setAttempting(request, true);
+        const updated = await this.#attemptAsync(request, turn, answer);
+        if (updated !== undefined) {
+          if (queues.followerOf(request) !== undefined) turn.hasSuccessor = true;
+          return updated;
+        }
+        answer = undefined;
+        queues.setAttempting(request, false);
+        if (!queues.isLeader(request)) {
+          // It is slow, so it needs a long turn of its own. It waits for that here, because the core's queue is short.
+          request.isAlone = true;
+          if (isFirst) turn.leave();
+        }
+        await this.#lost(turn, deadline);
+      }
+    } finally {
+      turn?.[Symbol.dispose]();
+      queues.leave(request);
     }
+  }
+
+  // A separate method, for the same reason as `#attempt`.
+  async #attemptAsync(request: Request, turn: Turn, begun: Begun | undefined): Promise<Updated | undefined> {
+    const { options, deadline } = request;
+    const { name } = options;
+    if (begun !== undefined && begun.old === undefined) {
+      await within(Promise.allSettled([begun.result]), "the update", options, deadline, this.#store);
+      return undefined;
+    }
+    let old: Version | undefined = begun?.old ?? this.#current(name, ReadMode.NON_BLOCKING);
+    if (old.spilled) old = await this.#restored(name, old, options, deadline);
+    if (old === undefined) return undefined;
+    turn.noteRead();
+    let value = begun?.result ?? request.change(old.value as never);
+    if (isThenable(value)) value = await within(Promise.resolve(value), "the update", options, deadline, this.#store);
+    checkDefined(value, name, this.#store);
+    if (!turn.mayPut(true)) return undefined;
+    // With `code`, getters are stored as they are, and a copy would lose them.
+    if (!request.isAlone && this.#queues.followerOf(request) !== undefined && !this.#deps.codec.cloneOptions.code) {
+      const updated = await this.#putBatch(new Batch(this.#queues, request, value), old, turn);
+      if (updated !== SPLIT) return updated;
+    }
+    return await this.#putAsync(value, old, turn, putOptionsFor(request));
+  }
+
+  async #putBatch(batch: Batch, old: Version, turn: Turn): Promise<Updated | undefined | typeof SPLIT> {
+    const begin = now();
+    let updated: Updated | undefined;
+    try {
+      await batch.fill(turn, this.#store);
+      if (turn.mayPut(true)) updated = await this.#putAsync(batch.value, old, turn, batch.putOptions());
+    } catch (error) {
+      if (!batch.isShared) throw error;
+      batch.split(now() - begin);
+      return SPLIT;
+    } finally {
+      if (updated === undefined) batch.lost();
+    }
+    if (updated === undefined) return undefined;
+    turn.noteBatch(batch.isShared);
+    return batch.stored(updated);
   }
 
   #remember(name: string, ref: ObjectRef, value: unknown, old: Version): boolean {
@@ -162,15 +224,19 @@ export class Updater {
   // Returns undefined if the name has changed.
   async #putAsync(
     value: unknown,
-    condition: PutCondition,
+    old: Version,
+    turn: Turn,
     options: NamedPutOptions & WaitOptions,
-  ): Promise<ObjectRef | undefined> {
+  ): Promise<Updated | undefined> {
+    const condition = this.#conditionOf(old, turn, true);
+    let ref: ObjectRef;
     try {
-      return (await this.#deps.writer.putAsync(value, { ...options, [CONDITION]: () => condition })).ref;
+      ({ ref } = await this.#deps.writer.putAsync(value, { ...options, [CONDITION]: () => condition }));
     } catch (error) {
       if (error === OVERTAKEN || isConflict(error)) return undefined;
       throw error;
     }
+    return { value: this.#stored(options.name, ref, value, old, ReadMode.IN_MEMORY), ref };
   }
 
   #conditionOf({ ref }: Version, turn: Turn, isAsync: boolean): PutCondition {

@@ -1,0 +1,174 @@
+// Asynchronous updates of one Store that wait for each other. The first call stores at once, and the others queue.
+
+import { expect, spyOn, test } from "bun:test";
+import { AsyncLocalStorage } from "node:async_hooks";
+import { decode, encode } from "../../../src/codec/index.ts";
+import { SharedMap } from "../../../src/collections/index.ts";
+import {
+  AbortedError,
+  EncodeError,
+  InvalidArgumentError,
+  type Store,
+  StoreClosedError,
+  StoreFullError,
+} from "../../../src/index.ts";
+import { useClock } from "../../../src/runtime/time/clock.ts";
+import { realClock } from "../../../src/runtime/time/real-clock.ts";
+import { plainCopyOf } from "../../../src/store/update/plain-copy.ts";
+import fc from "../../support/fast-check.ts";
+import { cleanUpAfterEach, freshStore } from "../fresh.ts";
+
+cleanUpAfterEach();
+
+type Change = (old: never) => unknown;
+const increment = (count = 0) => count + 1;
+const push =
+  (item: unknown) =>
+  (list: unknown[] = []) =>
+    Object.assign(list, { [list.length]: item });
+
+/** Returns the result or error of each update, and the number of puts. Time stands still, so it ends no batch. */
+async function updateAll(store: Store, changes: (Change | [Change, object])[]) {
+  using _ = useClock({ ...realClock, now: () => 1 });
+  using put = spyOn(store.internals.writer, "putAsync");
+  const update = (change: Change, options?: object) =>
+    store.updateAsync("n", change as never, options).catch(error => error);
+  const results = await Promise.all(
+    changes.map(change => (Array.isArray(change) ? update(...change) : update(change))),
+  );
+  return { results, puts: put.mock.calls.length };
+}
+
+test("waiting functions are applied in order and stored once, whether or not they are async", async () => {
+  const store = freshStore();
+  const add =
+    (key: number) =>
+    (map = SharedMap.from<number, number>([])) =>
+      map.with([[key, map.size]]);
+  const changes = Array.from({ length: 16 }, (_, i): Change => (i % 3 === 2 ? async map => add(i)(map) : add(i)));
+  const { results, puts } = await updateAll(store, changes);
+  expect([results.map(map => (map as SharedMap).size), puts]).toEqual([changes.map((_, i) => i + 1), 2]);
+  expect([...store.peek<SharedMap>("n")!]).toEqual(changes.map((_, i) => [i, i]));
+});
+
+test("a function changes neither an earlier result nor the store if it fails", async () => {
+  const store = freshStore();
+  const failure = new Error("of the function");
+  const fail = (list: unknown[]) => {
+    (list[0] as unknown[]).push("partial");
+    throw failure;
+  };
+  const forget = (list: unknown[]) => void list.push("partial");
+  const { results, puts } = await updateAll(store, [
+    push([]),
+    push(1),
+    fail,
+    push(2),
+    async list => fail(list),
+    forget,
+  ]);
+  expect(results).toEqual([[[]], [[], 1], failure, [[], 1, 2], failure, expect.any(InvalidArgumentError)]);
+  expect([store.peek("n"), puts]).toEqual([[[], 1, 2], 2]);
+});
+
+test("a value that is not plain data is stored before the next function reads it", async () => {
+  const bump = (bytes = new Uint8Array(1)) => bytes.fill(bytes[0]! + 1);
+  const { results, puts } = await updateAll(freshStore(), [bump, bump, bump]);
+  expect([results.map(bytes => (bytes as Uint8Array)[0]), puts]).toEqual([[1, 2, 3], 3]);
+});
+
+test("only the update whose value cannot be stored fails", async () => {
+  const store = freshStore({ capacity: "1MiB" });
+  const large: [Change, object] = [push("x".repeat(2_000_000)), { timeout: 0 }];
+  const { results } = await updateAll(store, [push(1), push(2), push(Symbol()), push(3)]);
+  expect(results).toEqual([[1], [1, 2], expect.any(EncodeError), [1, 2, 3]]);
+  const later = await updateAll(store, [push(4), push(5), push(6), large]);
+  expect(
+    later.results.map(result => (result instanceof StoreFullError ? "full" : (result as unknown[]).length)),
+  ).toEqual([4, 5, 6, "full"]);
+});
+
+test("a batch that loses runs again, and reports no error that was based on it", async () => {
+  const store = freshStore();
+  let hasRaced = false;
+  const race = (count: number) => {
+    if (!hasRaced) store.put(10, { name: "n", replace: true });
+    hasRaced = true;
+    return count + 1;
+  };
+  const atLeastTen = (count: number) => (count < 10 ? expect.unreachable() : count + 1);
+  expect((await updateAll(store, [increment, increment, atLeastTen, race])).results).toEqual([1, 11, 12, 13]);
+});
+
+test("an update that is aborted in the queue or in a batch stores nothing, and the others go on", async () => {
+  const store = freshStore();
+  const [queued, applied] = [new AbortController(), new AbortController()];
+  const abort = (controller: AbortController, item: number) => (list: unknown[]) => {
+    controller.abort();
+    return push(item)(list);
+  };
+  const { results } = await updateAll(store, [
+    push(1),
+    abort(queued, 2),
+    [push("queued"), { signal: queued.signal }],
+    push(3),
+    [push("applied"), { signal: applied.signal }],
+    abort(applied, 4),
+  ]);
+  expect(results.map(result => result instanceof AbortedError)).toEqual([false, false, true, false, true, false]);
+  expect(store.peek("n")).toEqual([1, 2, 3, 4]);
+});
+
+test("functions that hang hold up no others, and slow ones are not called twice at once", async () => {
+  const store = freshStore();
+  const { promise: hanging, resolve } = Promise.withResolvers<void>();
+  const calls = [0, 0, 0];
+  const slowly = (i: number) =>
+    store.updateAsync<number>("n", async count => {
+      calls[i]!++;
+      await hanging;
+      return increment(count);
+    });
+  const quickly = () => store.updateAsync("n", increment);
+  const updates = [slowly(0), quickly(), slowly(1), quickly(), quickly(), slowly(2), quickly()];
+  expect([await updates.at(-1), calls]).toEqual([4, [1, 1, 1]]);
+  resolve();
+  expect((await Promise.all(updates)).sort()).toEqual([1, 2, 3, 4, 5, 6, 7]);
+});
+
+test("each update keeps its pin option and its asynchronous context", async () => {
+  const store = freshStore();
+  const context = new AsyncLocalStorage<number>();
+  const note = (list: unknown[] = []) => [...list, context.getStore()];
+  await Promise.all(
+    [1, 2, 3, 4].map(id => context.run(id, () => store.updateAsync("n", note, { pin: id === 4 ? false : "name" }))),
+  );
+  expect([store.peek("n"), [...store.objects()]]).toMatchObject([[1, 2, 3, 4], [{ pins: 0 }]]);
+});
+
+test("all waiting updates reject if the store is closed", async () => {
+  const store = freshStore();
+  const { results } = await updateAll(store, [increment, increment, increment, () => store.close() ?? 0, increment]);
+  expect(results).toEqual([1, ...Array(4).fill(expect.any(StoreClosedError))]);
+});
+
+test("the copy that a function gets is what the store would return", () => {
+  const all = {
+    withDate: true,
+    withMap: true,
+    withSet: true,
+    withBigInt: true,
+    withNullPrototype: true,
+    withSparseArray: true,
+  };
+  const isExact = (value: unknown) => {
+    const copy = plainCopyOf(value);
+    if (copy !== undefined) expect(encode(copy)).toEqual(encode(decode(encode(value))));
+  };
+  fc.assert(fc.property(fc.anything(all), isExact), { numRuns: 200 });
+  isExact(JSON.parse('{"__proto__":{"a":[1]}}'));
+  const shared = {};
+  const extras = [[], new Date(), new Map()].map(value => Object.assign(value, { extra: 1 }));
+  for (const value of [[shared, shared], { [Symbol.for("key")]: 1 }, new (class extends Array {})(), ...extras])
+    expect(plainCopyOf(value)).toBeUndefined();
+});
