@@ -349,6 +349,18 @@ enum plasmid_if_flag {
 PLASMID_API int32_t plasmid_put_if(plasmid_store *store, uint32_t structure, uint32_t word, uint64_t most,
                                    uint32_t flags, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 
+/* Followed by its name and its encoded value. The next one starts at a multiple of 4 bytes. */
+typedef struct plasmid_packed_item {
+	uint32_t ttl_ms; /* as for plasmid_expire, or UINT32_MAX for none */
+	uint32_t inband_bytes;
+	uint16_t name_bytes;
+	uint16_t is_stored; /* in: 0; out: 1 if the object was created */
+} plasmid_packed_item;
+
+/* Puts evictable named objects one by one, each under the condition of the preceding plasmid_put_if, which must have
+ * PLASMID_IF_UPDATE. Skips those for which it fails, and stops at any other error, which it returns. */
+PLASMID_API int32_t plasmid_put_each(plasmid_store *store, uint8_t *items, uint32_t bytes);
+
 /* Turns keep a slow updater from losing to fast ones forever. Each updater calls plasmid_turn_wait until it returns 1
  * before it reads the name, and once more before it puts. One that has lost too often takes a ticket. Updaters with
  * tickets go in order, and before all others. Plain puts ignore turns. These functions are lock-free. */

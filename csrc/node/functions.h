@@ -25,6 +25,7 @@
 	ROW(plasmid_put_small, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1))) \
 	ROW(plasmid_put_many, 3, i32, (ARGUMENT(ptr, 0), ARGUMENT(ptr, 1), ARGUMENT(i32, 2))) \
 	ROW(plasmid_put_if, 10, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1), ARGUMENT(i32, 2), ARGUMENT(u64, 3), ARGUMENT(i32, 4), ARGUMENT(i32, 5), ARGUMENT(i32, 6), ARGUMENT(i32, 7), ARGUMENT(i32, 8), ARGUMENT(i32, 9))) \
+	ROW(plasmid_put_each, 3, i32, (ARGUMENT(ptr, 0), ARGUMENT(ptr, 1), ARGUMENT(i32, 2))) \
 	ROW(plasmid_turn_ticket, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_turn_wait, 5, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1), ARGUMENT(i32, 2), ARGUMENT(i32, 3), ARGUMENT(i32, 4))) \
 	ROW(plasmid_turn_end, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1))) \

@@ -32,6 +32,7 @@ const STRUCTS: Record<string, Record<string, number>> = {
   plasmid_reference_row: layout.ReferenceRow,
   plasmid_span: layout.Span,
   plasmid_item: layout.Item,
+  plasmid_packed_item: layout.PackedItem,
   plasmid_stats: layout.Stats,
   plasmid_object_row: layout.ObjectRow,
   plasmid_event_row: layout.EventRow,

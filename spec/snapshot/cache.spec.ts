@@ -1,4 +1,5 @@
 import { afterEach, expect, spyOn, test } from "bun:test";
+import { readFileSync } from "node:fs";
 import { Entries } from "../../src/cache/entries.ts";
 import { Cache } from "../../src/cache/index.ts";
 import { decode, encode, register } from "../../src/codec/index.ts";
@@ -214,4 +215,41 @@ test("deleting tags before a load removes the same entries as in a running cache
   for (const cache of [from, to]) for (let i = 0; i < 1000; i++) cache.deleteByTag(`t${i}`);
   expect((await load(to, path.file, { once: true })).objects).toBeGreaterThan(950);
   expect([...to.keys()].sort()).toEqual([...from.keys()].sort());
+});
+
+test("runs of small entries load with their names, tags and times, beside keys that exist", async () => {
+  using path = snapshotPath();
+  const [from, to] = [freshCache(), freshCache(1000 * HOUR)];
+  const keys = Array.from({ length: 4000 }, (_, i) => `${i % 7 === 0 ? "ключ" : "key"} ${i}`);
+  const within = (cache: Cache, i: number) => (i % 3 === 0 ? cache.namespace("inner") : cache);
+  // The lengths cross the limits of the headers of a message, and the file takes several reads.
+  const valueAt = (i: number) => ({ i, twice: Array(2).fill({ text: "x".repeat(i % 1000) }) });
+  for (const [i, key] of keys.entries())
+    within(from, i).set(key, valueAt(i), {
+      tags: i % 5 < 2 ? [`tag ${i % 5}`] : [],
+      ...(i % 2 === 0 && { ttl: "1h" }),
+    });
+  from.deleteByTag("tag 0");
+  await save(from, path.file);
+  to.set(keys[2]!, "new");
+  expect((await load(to, path.file, { once: true })).objects).toBe(3199);
+  const expected = (i: number) => (i === 2 ? "new" : i % 5 === 0 ? undefined : valueAt(i));
+  expect(keys.map((key, i) => within(to, i).get(key))).toEqual(keys.map((_, i) => expected(i)));
+  expect(to.remainingTtl(keys[4]!)).toBeWithin(HOUR / 2, HOUR + 10);
+  to.deleteByTag("tag 1");
+  expect([to.has(keys[1]!), to.has(keys[4]!)]).toEqual([false, true]);
+});
+
+test("a file has no entry that was deleted by key, tag or namespace", async () => {
+  using path = snapshotPath();
+  const cache = freshCache();
+  cache.set("key", "SECRET");
+  cache.set("tagged", ["SECRET", new Uint8Array(100_000)], { tags: ["user"] });
+  cache.namespace("user").set(LONG_KEY, "SECRET");
+  cache.set("other", "LIVE", { tags: ["other"] });
+  cache.delete("key");
+  cache.deleteByTag("user");
+  cache.namespace("user").clear();
+  await save(cache, path.file);
+  expect(["SECRET", "LIVE"].map(text => readFileSync(path.file).includes(text))).toEqual([false, true]);
 });

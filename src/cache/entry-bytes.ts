@@ -11,7 +11,8 @@ const MAX_GROWTH = 8 * NUMBERS;
 export class EntryBytes {
   readonly #data: Buffer;
   #p = 0;
-  /** Offsets in the message: its version byte, the start and end of the numeric fields, and its end. */
+  /** Offsets in the message: its start, its version byte, the start and end of the numeric fields, and its end. */
+  #start = 0;
   #version = 0;
   #numbersAt = 0;
   #numbersEnd = 0;
@@ -22,13 +23,18 @@ export class EntryBytes {
     this.#data = Buffer.from(data.buffer, data.byteOffset, data.length);
   }
 
-  /** Copies a message and parses its entry, with null as the value. Returns undefined if it needs the full decoder. */
-  read(bytes: Buffer, start: number, length: number): Entry | undefined {
+  /**
+   * Copies a message to `at`, and parses its entry, with null as the value. Returns undefined if it needs the full decoder,
+   * or more room.
+   */
+  read(bytes: Buffer, start: number, length: number, at = 0): Entry | undefined {
     const data = this.#data;
-    const entry = this.parse(0, bytes.copy(data, 0, start, start + length));
+    if (at + length + MAX_GROWTH > data.length) return undefined;
+    this.#start = at;
+    const entry = this.parse(at, at + bytes.copy(data, at, start, start + length));
     // The size must still fit in the header's field.
-    const fits = length + MAX_GROWTH <= (this.#version === 3 ? 2 ** 8 : data.length);
-    const hasKey = this.#p < length && (data[this.#p] !== c.FIXEXT1 || data[this.#p + 1] !== c.EXT_CONSTANT);
+    const fits = this.#version !== at + 3 || length + MAX_GROWTH <= 2 ** 8;
+    const hasKey = this.#p < this.#end && (data[this.#p] !== c.FIXEXT1 || data[this.#p + 1] !== c.EXT_CONSTANT);
     return fits && !hasKey ? entry : undefined;
   }
 
@@ -77,8 +83,9 @@ export class EntryBytes {
       if (size > 0) p = size === 4 ? data.writeUInt32BE(value, p) : data.writeDoubleBE(value, p);
     }
     if (rest > 0) data.copyWithin(p, this.#numbersEnd + MAX_GROWTH, this.#end + MAX_GROWTH);
-    if (this.#version > 0) data.writeUIntBE(p + rest - this.#version, 1, this.#version - 2);
-    return p + rest;
+    const start = this.#start;
+    if (this.#version > start) data.writeUIntBE(p + rest - this.#version, start + 1, this.#version - start - 2);
+    return p + rest - start;
   }
 
   /** Reads a MessagePack number. An unsupported encoding moves `#p` past the message, which makes `read` give up. */

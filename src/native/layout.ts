@@ -56,6 +56,9 @@ export const ReferenceRow = { ref: 0, group: 20, context: 24, size: 32 } as cons
 /** Byte offsets of the fields of the C struct `plasmid_span`, and its total `size`. */
 export const Span = { address: 0, bytes: 8, size: 16 } as const;
 
+/** Byte offsets of the fields of the C struct `plasmid_packed_item`, and its total `size`. */
+export const PackedItem = { ttlMs: 0, inbandBytes: 4, nameBytes: 8, isStored: 10, size: 12 } as const;
+
 /** Byte offsets of the fields of the C struct `plasmid_item`, and its total `size`. */
 export const Item = {
   inband: 0,

@@ -39,6 +39,7 @@ export const SIGNATURES = {
   plasmid_put_small: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_put_many: { args: ["ptr", "ptr", "i32"], returns: "i32" },
   plasmid_put_if: { args: ["ptr", "i32", "i32", "u64", "i32", ...id], returns: "i32" },
+  plasmid_put_each: { args: ["ptr", "ptr", "i32"], returns: "i32" },
   plasmid_turn_ticket: { args: ["ptr"], returns: "i32" },
   plasmid_turn_wait: { args: ["ptr", "i32", "i32", "i32", "i32"], returns: "i32" },
   plasmid_turn_end: { args: ["ptr", "i32"], returns: "i32" },

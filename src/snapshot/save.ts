@@ -5,9 +5,10 @@ import type { Cache } from "../cache/cache.ts";
 import { unixMs } from "../runtime/process/process.ts";
 import { inspectorOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
-import { saveCacheState } from "./caches/saved-state.ts";
+import { freeDeletedEntries, saveCacheState } from "./caches/saved-state.ts";
 import { headerAt, placeOf, SnapshotFile, withFile } from "./file.ts";
 import type { ByteWriter } from "./format/bytes.ts";
+import { Pace } from "./format/pace.ts";
 import { canonicalPath, replaceFile } from "./format/replace-file.ts";
 import { FILE_MODE, hashOfLosses, SaveFileError, type StoreHeader } from "./format/save-format.ts";
 import { beginKeeping, finishKeeping, hasUnloaded, inspectPrevious, notLoaded, type Previous } from "./keep.ts";
@@ -110,6 +111,8 @@ export async function writeSnapshot(
 ): Promise<SaveResult> {
   const { onProgress } = settings;
   using store = messagesOf(owner);
+  const pace = new Pace(() => checkRunning(owner, settings));
+  for (const _ of freeDeletedEntries(store)) if (pace.isDue()) await pace.pause();
   const { used, diskBytes } = store.stats();
   const saved = await saveStore(store, to, {
     header,

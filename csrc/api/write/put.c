@@ -540,6 +540,58 @@ PLASMID_API int32_t plasmid_put_many(plasmid_store *store, plasmid_item *items, 
 	return r;
 }
 
+static const uint8_t *name_in(const plasmid_packed_item *packed) {
+	return (const uint8_t *)(packed + 1);
+}
+
+/* Returns the item at *at and moves past it, or returns NULL if there is no whole one before `bytes`. */
+static plasmid_packed_item *next_packed(uint8_t *items, uint32_t bytes, uint64_t *at) {
+	if (*at + sizeof(plasmid_packed_item) > bytes)
+		return NULL;
+	plasmid_packed_item *packed = (plasmid_packed_item *)(void *)(items + *at);
+	const uint64_t end = *at + sizeof *packed + packed->name_bytes + packed->inband_bytes;
+	*at = (end + 3) & ~(uint64_t)3;
+	return end <= bytes ? packed : NULL;
+}
+
+static int32_t put_packed(plasmid_store *store, plasmid_packed_item *packed) {
+	plasmid_item item = {.name = (uint64_t)(uintptr_t)name_in(packed),
+	                     .name_bytes = packed->name_bytes,
+	                     .inband = (uint64_t)(uintptr_t)(name_in(packed) + packed->name_bytes),
+	                     .inband_bytes = packed->inband_bytes,
+	                     .flags = PLASMID_ITEM_REPLACE};
+	const int32_t r = plasmid_put_many(store, &item, 1);
+	packed->is_stored = r == 0;
+	if (r == 0 && packed->ttl_ms != UINT32_MAX)
+		plasmid_expire(store, item.ref.slot, item.ref.id[0], item.ref.id[1], item.ref.id[2], item.ref.id[3], packed->ttl_ms);
+	return r;
+}
+
+PLASMID_API int32_t plasmid_put_each(plasmid_store *store, uint8_t *items, uint32_t bytes) {
+	int32_t r = pm_usable(store);
+	if (r != 0)
+		return r;
+	if (!is_update(store))
+		return pm_fail(PLASMID_E_INVALID, "plasmid_put_each needs the condition of an update");
+	const pm_put_condition condition = store->condition;
+	uint64_t at = 0;
+	for (uint32_t count = PM_PREFETCHED_NAMES; count == PM_PREFETCHED_NAMES && r == 0;) {
+		plasmid_packed_item *group[PM_PREFETCHED_NAMES];
+		uint32_t hashes[PM_PREFETCHED_NAMES];
+		for (count = 0; count < PM_PREFETCHED_NAMES && (group[count] = next_packed(items, bytes, &at)) != NULL; count++)
+			hashes[count] = pm_name_hash(store->client, name_in(group[count]), group[count]->name_bytes);
+		pm_index_prefetch(store->client, hashes, count);
+		for (uint32_t i = 0; i < count && r == 0; i++) {
+			store->condition = condition;
+			r = put_packed(store, group[i]);
+			if (r == PLASMID_E_CONFLICT)
+				r = 0;
+		}
+	}
+	store->condition.given = false;
+	return r;
+}
+
 PLASMID_API int32_t plasmid_set_copy_threads(uint32_t threads) {
 	if (threads == 0 || threads > PM_MAX_THREADS)
 		return pm_fail(PLASMID_E_INVALID, "the number of copy threads must be between 1 and %u", PM_MAX_THREADS);

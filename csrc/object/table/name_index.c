@@ -15,6 +15,7 @@
 #define FIRST_BUCKETS 64u
 #define MAX_STEPS 4096u /* bounds lock-free searches, because a writer may briefly create a cycle */
 #define SCAN_CHAINS 16u /* chains whose cache misses a scan overlaps */
+#define PREFETCHED_LINKS 4u
 
 static uint32_t mask_of(uint32_t buckets) {
 	return buckets <= 1 ? 0 : 0xffffffffu >> __builtin_clz(buckets - 1);
@@ -99,6 +100,22 @@ static void split_names(pm_client *client) {
 		pm_store_relaxed(&client->names[fresh], slot);
 	}
 	pm_store(&super->name_buckets, fresh + 1);
+}
+
+PM_RACY void pm_index_prefetch(const pm_client *client, const uint32_t *hashes, uint32_t count) {
+	const uint32_t heads = pm_load(&client->super->name_buckets);
+	uint32_t slots[2 * PM_PREFETCHED_NAMES];
+	if (heads < PM_PREFETCHED_NAMES || heads > client->plan.max_objects)
+		return;
+	for (uint32_t i = 0; i < count; i++) {
+		slots[2 * i] = pm_load_relaxed(&client->names[bucket_of(hashes[i], heads)]) & ~CHAIN_LOCKED;
+		slots[2 * i + 1] = pm_load_relaxed(&client->names[split_source(heads + i)]) & ~CHAIN_LOCKED;
+	}
+	/* The loads of one round don't depend on each other, so their cache misses overlap. */
+	for (uint32_t round = 0; round < PREFETCHED_LINKS; round++)
+		for (uint32_t i = 0; i < 2 * count; i++)
+			if (slots[i] != 0 && slots[i] <= client->plan.max_objects)
+				slots[i] = pm_load_relaxed(&pm_entry_at(client, slots[i])->name_next);
 }
 
 void pm_index_shrink(pm_client *client, uint32_t count) {

@@ -31,6 +31,10 @@ void pm_index_withdraw_name(pm_client *client, uint32_t slot);
 /* Adds the number of names that lanes have bound, modulo 2^32, and grows the index accordingly. */
 void pm_index_count_names(pm_client *client, uint32_t added);
 
+/* Loads the entries that adding up to PM_PREFETCHED_NAMES names will visit into the CPU's cache. Lock-free. */
+#define PM_PREFETCHED_NAMES 16u
+void pm_index_prefetch(const pm_client *client, const uint32_t *hashes, uint32_t count);
+
 /* Merges buckets until there are at most `count`. */
 void pm_index_shrink(pm_client *client, uint32_t count);
 

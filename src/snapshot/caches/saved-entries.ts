@@ -11,12 +11,20 @@ import { NO_REF, type ObjectRef } from "../../object/ref.ts";
 import { unixMs } from "../../runtime/process/process.ts";
 import { attachmentOf, refsOf, structuresOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
+import { PackedItems } from "../../store/write/packed-items.ts";
+import type { SmallRecord } from "../format/small-record.ts";
 import { checkState, createTableFor, warnOfOldCache } from "./saved-state.ts";
 
 /** An upper bound on the bytes of an object's name and padding. */
 const OBJECT_OVERHEAD_BYTES = 1024;
 /** Other processes also use space, so the free space is measured again after this many bytes. */
 const MAX_UNCHECKED_BYTES = 1 << 20;
+/** Enough for the records that a reader has buffered. */
+const RUN_BYTES = 1 << 19;
+const ROOT_MARK = "=";
+
+/** The values of `SmallRecord.notes`. */
+const Note = { UNSEEN: 0, SINGLE: 1, STORED: 2, SKIPPED: 3 } as const;
 
 /**
  * Loads a file's entries into a cache that may be in use. Its clock and tables must stay as they are, so each entry is
@@ -25,6 +33,8 @@ const MAX_UNCHECKED_BYTES = 1 << 20;
 export class SavedEntries implements Disposable {
   readonly #entries: Entries;
   readonly #bytes: EntryBytes;
+  readonly #items = new PackedItems(RUN_BYTES);
+  readonly #itemBytes = new EntryBytes(this.#items.bytes);
   readonly #once: boolean;
   readonly #replace: boolean;
   /** Deletions after this sequence number affect the loaded entries. */
@@ -62,16 +72,16 @@ export class SavedEntries implements Disposable {
   }
 
   accepts(name: string): boolean {
-    return name.startsWith("=") || parseEntryName(name) !== undefined;
+    return name.startsWith(ROOT_MARK) || parseEntryName(name) !== undefined;
   }
 
   /** With `once`, loading must not evict: an evicted key could then be restored with its older, saved value. */
-  hasRoom(bytes: number): boolean {
+  hasRoom(bytes: number, count = 1): boolean {
     if (!this.#once) return true;
-    const cost = bytes + OBJECT_OVERHEAD_BYTES;
+    const cost = bytes + count * OBJECT_OVERHEAD_BYTES;
     if (cost > this.#room) {
       const { largest, objects, maxObjects } = this.#entries.store.stats();
-      if (cost > largest || objects + 2 > maxObjects) return false;
+      if (cost > largest || objects + count + 1 > maxObjects) return false;
       this.#room = Math.min(largest, (maxObjects - objects - 1) * OBJECT_OVERHEAD_BYTES, MAX_UNCHECKED_BYTES);
     }
     this.#room -= cost;
@@ -107,6 +117,64 @@ export class SavedEntries implements Disposable {
     return ref && true;
   }
 
+  /**
+   * Like `convertSmall`, but stores the new keys of the record's whole run in one call. Returns undefined if the caller
+   * must use `convertSmall` for this record.
+   */
+  convertRun(record: SmallRecord): boolean | undefined {
+    const { index, notes } = record;
+    // Pinned records may be loaded in a pass of their own.
+    if (notes[index] === Note.UNSEEN && record.pin === 0) this.#putRun(record);
+    return notes[index]! < Note.STORED ? undefined : notes[index] === Note.STORED;
+  }
+
+  #putRun(record: SmallRecord): void {
+    const { store, invalidations } = this.#entries;
+    const { index: first, count, notes } = record;
+    const items = this.#items;
+    notes.fill(Note.SINGLE, first, count);
+    // After a deletion in this cache, each key has a guard of its own.
+    if (invalidations.sequence !== this.#since) return;
+    const { word, max } = invalidations.guardOfKey(ROOT_MARK, this.#since);
+    const time = this.#entries.clock();
+    const indexes: number[] = [];
+    items.clear();
+    for (let index = first; index < count; index++) {
+      record.moveTo(index);
+      const isPacked = record.pin === 0 ? this.#pack(record, time) : undefined;
+      if (isPacked) indexes.push(index);
+      else if (isPacked === false) notes[index] = Note.SKIPPED;
+    }
+    record.moveTo(first);
+    if (items.count === 0 || invalidations.sequence !== this.#since || !this.hasRoom(items.size, items.count)) return;
+    items.put(structuresOf(store).segment, {
+      owner: undefined,
+      isUpdate: true,
+      structure: invalidations.token,
+      word,
+      max,
+    });
+    for (let item = 0; item < items.count; item++) if (items.isStored(item)) notes[indexes[item]!] = Note.STORED;
+  }
+
+  /** Returns false if the entry is left out, and undefined if it cannot be packed. */
+  #pack(record: SmallRecord, time: number): boolean | undefined {
+    const { bytes, nameAt, nameBytes } = record;
+    const items = this.#items;
+    // Outside of namespaces, the rest of a name makes no difference here.
+    const name = nameBytes > 0 && bytes[nameAt] === ROOT_MARK.charCodeAt(0) ? ROOT_MARK : record.name;
+    if (name === undefined || !this.accepts(name)) return undefined;
+    const at = items.nameAt;
+    const entry = this.#itemBytes.read(bytes, record.start, record.inband, at + nameBytes);
+    if (entry === undefined) return undefined;
+    const next = this.#renewed(name, entry, time);
+    if (next === undefined) return false;
+    const target = items.bytes;
+    for (let i = 0; i < nameBytes; i++) target[at + i] = bytes[nameAt + i]!;
+    items.add(nameBytes, this.#itemBytes.write(next.packed), next.life);
+    return true;
+  }
+
   [Symbol.dispose](): void {
     this.#entries[Symbol.dispose]();
   }
@@ -122,7 +190,7 @@ export class SavedEntries implements Disposable {
   }
 
   /** Repacks an entry for this cache, and returns it with its remaining lifetime in ms, or undefined to skip it. */
-  #renewed(name: string, entry: Entry): { packed: unknown[]; life: number } | undefined {
+  #renewed(name: string, entry: Entry, time = this.#entries.clock()): { packed: unknown[]; life: number } | undefined {
     if (isFailedName(name) || this.#wasDeleted(name, entry)) return undefined;
     if (this.#invalidations === undefined) warnOfOldCache();
     const { value, grace, key } = entry;
@@ -139,7 +207,6 @@ export class SavedEntries implements Disposable {
     // An entry that this cache has invalidated would take the room of a valid one.
     if (own.sequence !== this.#since && !own.isAlive(this.#since, [...slots, ...own.levelsOfName(name)]))
       return undefined;
-    const time = this.#entries.clock();
     const createdAt = Math.min(time, entry.createdAt + this.#shift);
     const freshUntil = Math.min(entry.freshUntil, this.#expirations?.expiredAt(entry) ?? Infinity) + this.#shift;
     const life = freshUntil + grace - time;

@@ -10,6 +10,8 @@ const MAX_IO_BYTES = 8 * 1024 * 1024;
 
 /** Reads and writes below this size go through a buffer. */
 const BUFFER_BYTES = 256 * 1024;
+/** A record that spans two such reads takes the slow path. */
+const READ_AHEAD_BYTES = 1024 * 1024;
 
 /** Reads an open file or pipe. */
 export class ByteReader {
@@ -23,6 +25,8 @@ export class ByteReader {
   onRead: ((bytes: number) => void) | undefined;
   /** Where the next system call reads, or null for the descriptor's own position. */
   #offset: number | null;
+  /** The bytes at `#offset`, which are read while the caller works. Undefined if that failed. */
+  #ahead: Promise<Buffer | undefined> | undefined;
 
   /** With `offset`, reads a regular file from there, independently of other readers. */
   constructor(fd: number, offset: number | null = null) {
@@ -34,6 +38,7 @@ export class ByteReader {
   seek(position: number): void {
     this.taken = this.buffered.length;
     this.position = this.#offset = position;
+    this.#ahead = undefined;
   }
 
   /** Returns the next `bytes` bytes if that needs no waiting. Later reads don't overwrite them. */
@@ -52,11 +57,9 @@ export class ByteReader {
   async fill(target: Uint8Array): Promise<number> {
     let at = 0;
     while (at < target.length) {
-      if (this.taken === this.buffered.length && target.length - at < BUFFER_BYTES) {
-        const buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
-        this.buffered = buffer.subarray(0, await this.#read(buffer));
-        this.taken = 0;
-      }
+      const isSmall = target.length - at < BUFFER_BYTES;
+      if (this.taken === this.buffered.length && (isSmall || this.#ahead !== undefined))
+        await this.#refill(target.length < BUFFER_BYTES);
       const isBuffered = this.taken < this.buffered.length;
       const length = isBuffered ? this.#takeBuffered(target, at) : await this.#read(target.subarray(at));
       if (length === 0) break;
@@ -77,6 +80,27 @@ export class ByteReader {
       left -= length;
     }
     return chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks);
+  }
+
+  async #refill(readsAhead: boolean): Promise<void> {
+    const ahead = await this.#ahead;
+    this.#ahead = undefined;
+    if (ahead === undefined) {
+      const buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
+      this.buffered = buffer.subarray(0, await this.#read(buffer));
+    } else {
+      this.buffered = ahead;
+      this.#offset! += ahead.length;
+      this.onRead?.(ahead.length);
+    }
+    this.taken = 0;
+    if (!readsAhead || this.#offset === null || this.position === 0 || this.buffered.length < BUFFER_BYTES) return;
+    const buffer = Buffer.allocUnsafeSlow(READ_AHEAD_BYTES);
+    this.#ahead = readSome(this.#fd, buffer, 0, buffer.length, this.#offset).then(
+      ({ bytesRead }) => buffer.subarray(0, bytesRead),
+      // The file may be closed by now. If not, the next read reports the error.
+      () => undefined,
+    );
   }
 
   #takeBuffered(target: Uint8Array, at: number): number {

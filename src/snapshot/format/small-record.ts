@@ -20,7 +20,13 @@ export interface Range {
   readonly length: number;
 }
 
-/** A cursor over such records. After `read`, it is the record's header. */
+const MAX_RUN = 256;
+/** The words that describe one record of a run. */
+const Column = { AT: 0, NAME_AT: 1, NAME_BYTES: 2, PIN: 3, START: 4, INBAND: 5, COUNT: 6 } as const;
+/** The CRC-32 of any bytes that are followed by their own CRC-32. */
+const RESIDUE = 0x2144df1c;
+
+/** A cursor over such records. After `read`, it is the record's header. It parses and checks a whole run at once. */
 export class SmallRecord {
   readonly buffers: number[] = [];
   bytes: Buffer = Buffer.alloc(0);
@@ -29,13 +35,18 @@ export class SmallRecord {
   inband = 0;
   /** Bits of `ItemFlag`. */
   pin = 0;
-  #nameAt = 0;
-  #nameBytes = 0;
+  nameAt = 0;
+  nameBytes = 0;
+  /** The record's index in its run, and the length of that. */
+  index = 0;
+  count = 0;
+  /** One byte for each record of the run, in which a loader that works ahead notes what it has done. Initially 0. */
+  readonly notes = new Uint8Array(MAX_RUN);
+  readonly #rows = new Int32Array(MAX_RUN * Column.COUNT);
+  #view: DataView = new DataView(this.bytes.buffer, 0, 0);
 
   get name(): string | undefined {
-    return this.#nameBytes === 0
-      ? undefined
-      : this.bytes.toString("utf8", this.#nameAt, this.#nameAt + this.#nameBytes);
+    return this.nameBytes === 0 ? undefined : this.bytes.toString("utf8", this.nameAt, this.nameAt + this.nameBytes);
   }
 
   get pins(): number {
@@ -44,18 +55,65 @@ export class SmallRecord {
 
   /** Returns the offset of the checksum, or 0 unless `bytes` has a whole and intact small record at `at`. */
   read(bytes: Buffer, at: number): number {
-    this.bytes = bytes;
+    let index = this.index + 1;
+    if (bytes !== this.bytes || index >= this.count || this.#rows[index * Column.COUNT] !== at) {
+      if (bytes !== this.bytes) this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+      this.bytes = bytes;
+      index = 0;
+      if (!this.#readRun(at, MAX_RUN) && !this.#readRun(at, 1)) this.count = 0;
+      if (this.count === 0) return 0;
+    }
+    this.moveTo(index);
+    return this.start + this.inband;
+  }
+
+  moveTo(index: number): void {
+    const rows = this.#rows;
+    const row = index * Column.COUNT;
+    this.index = index;
+    this.nameAt = rows[row + Column.NAME_AT]!;
+    this.nameBytes = rows[row + Column.NAME_BYTES]!;
+    this.pin = rows[row + Column.PIN]!;
+    this.start = rows[row + Column.START]!;
+    this.inband = rows[row + Column.INBAND]!;
+  }
+
+  /** Returns false if a checksum is wrong. */
+  #readRun(first: number, max: number): boolean {
+    let at = first;
+    for (this.count = 0; this.count < max && this.#parse(at); this.count++) at = this.start + this.inband + 4;
+    if (this.count === 0) return true;
+    this.notes.fill(0, 0, this.count);
+    // One call checks all records: after an intact one, the CRC's state is a constant, which these words cancel out.
+    this.#flipLengths();
+    const isIntact = checksumOf(this.bytes, first, at) === RESIDUE;
+    this.#flipLengths();
+    return isIntact;
+  }
+
+  #flipLengths(): void {
+    for (let index = 1; index < this.count; index++) {
+      const at = this.#rows[index * Column.COUNT + Column.AT]!;
+      this.#view.setInt32(at, this.#view.getInt32(at, true) ^ RESIDUE, true);
+    }
+  }
+
+  #parse(at: number): boolean {
+    const rows = this.#rows;
+    const row = this.count * Column.COUNT;
     this.start = at + 5;
-    this.#nameBytes = this.#skip(NAME) ? this.#length(c.FIXSTR, 32, c.STR8) : 0;
-    this.#nameAt = this.start;
-    this.start += this.#nameBytes;
-    this.pin = this.#skip(PIN_NAME) ? ItemFlag.PIN_NAME : this.#skip(PIN) ? ItemFlag.PIN : 0;
-    if (!this.#skip(INBAND[0]) && !this.#skip(INBAND[1])) return 0;
+    const nameBytes = this.#skip(NAME) ? this.#length(c.FIXSTR, 32, c.STR8) : 0;
+    rows[row + Column.AT] = at;
+    rows[row + Column.NAME_AT] = this.start;
+    rows[row + Column.NAME_BYTES] = nameBytes;
+    this.start += nameBytes;
+    rows[row + Column.PIN] = this.#skip(PIN_NAME) ? ItemFlag.PIN_NAME : this.#skip(PIN) ? ItemFlag.PIN : 0;
+    if (!this.#skip(INBAND[0]) && !this.#skip(INBAND[1])) return false;
     this.inband = this.#length(0, 128, c.UINT8);
-    if (!this.#skip(NO_BUFFERS)) return 0;
-    const end = this.start + this.inband;
-    if (end + 4 > bytes.length || bytes.readUInt32LE(at) !== this.start - at - 4) return 0;
-    return checksumOf(bytes, at, end) === bytes.readUInt32LE(end) ? end : 0;
+    if (!this.#skip(NO_BUFFERS)) return false;
+    rows[row + Column.START] = this.start;
+    rows[row + Column.INBAND] = this.inband;
+    return this.start + this.inband + 4 <= this.bytes.length && this.#view.getUint32(at, true) === this.start - at - 4;
   }
 
   #skip(expected: Uint8Array): boolean {

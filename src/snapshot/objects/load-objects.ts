@@ -98,8 +98,10 @@ export class ObjectLoader implements Disposable {
 
   /** Synchronous fast path of `load`. Returns undefined if the caller must fall back to `load`. */
   loadSmall(record: SmallRecord): boolean | undefined {
-    const { name, bytes, start, inband, pin } = record;
     const { converter, keepsExisting, onObject } = this.#settings;
+    const isLoaded = converter?.convertRun(record);
+    if (isLoaded !== undefined) return isLoaded;
+    const { name, bytes, start, inband, pin } = record;
     if (name !== undefined && converter?.accepts(name)) return converter.convertSmall(name, bytes, start, inband);
     if (name === undefined && this.#settings.skipsUnnamed) return false;
     bytes.copy(structuresOf(this.#store).segment.data, 0, start, start + inband);
