@@ -21,7 +21,7 @@ import { InvalidArgumentError, NodeUnavailableError, NotPinnedError, Store } fro
 import { KeyvPlasmid } from "../../src/keyv/index.ts";
 import { load, save } from "../../src/snapshot/index.ts";
 import { Lock, RateLimiter, Semaphore, Counter as SharedCounter } from "../../src/sync/index.ts";
-import { Actor, Pool, task } from "../../src/tasks/index.ts";
+import { Actor, actor, Pool, task } from "../../src/tasks/index.ts";
 import { plasmidDriver } from "../../src/unstorage/index.ts";
 import { TestFolder } from "../server/serve.ts";
 import { snapshotPath } from "../snapshot/support.ts";
@@ -131,9 +131,12 @@ const CALLS: Record<string, (options: object) => unknown> = {
   "Task.with": options => within(openPool(), () => add.with(options).submit(1, 2)),
   "PoolClient.get": options => within(openPool(), pool => pool.get(add.submit(1, 2), options)),
   "PoolClient.map": options => within(openPool(), pool => pool.map(add as never, [], options)),
+  "PoolClient.mapIterable": options => within(openPool(), pool => pool.mapIterable(add as never, [], options)),
   "PoolClient.asCompleted": options => within(openPool(), pool => pool.asCompleted([add.submit(1, 2)], options).next()),
+  actor: options => actor(import.meta, freshName(), class {}, options as never),
   "Actor.list": options => within(openPool(), () => Actor.list(options)),
   "Actor.create": options => within(openPool(), () => Counter.create(options)),
+  "Actor.createGroup": options => within(openPool(), () => Counter.createGroup({ size: 1, ...options })),
   "Actor.getOrCreate": options => within(openPool(), () => Counter.getOrCreate({ name: "counter", ...options })),
   "Actor.lookup": options =>
     within(openPool(), () => Counter.create({ name: "one" }).then(() => Counter.lookup("one", options))),

@@ -337,6 +337,7 @@ test("tasks", async () => {
       get: [ref, OPTIONS],
       run: [tasks.add, 1, 2],
       map: [tasks.wrap, [1], OPTIONS],
+      mapIterable: [tasks.wrap, [1], OPTIONS],
       asCompleted: [[ref], OPTIONS],
       cancel: [ref],
     }),

@@ -202,6 +202,34 @@ export async function useCallOptions(pool: Pool, options: SubmitOptions, mapOpti
   expectType<number[]>()(await pool.map(rest, [1, 2]));
 }
 
+export async function useBatchJob(pool: Pool, lines: AsyncIterable<string>, refs: boolean) {
+  class Scorer {
+    static load = async (_path: string) => new Scorer();
+    predict = async (features: Float32Array, _scale?: number) => features.length;
+    scale = (features: Float32Array, by: number) => features.map(value => by * value);
+  }
+  const Model = actor(meta, "Model", Scorer, { create: Scorer.load });
+  const prepare = task(meta, "prepare", (line: string) => Float32Array.of(line.length));
+  await using models = await Model.createGroup({ size: 4, args: ["path"], restarts: 3, idempotent: true });
+  expectType<ActorProxy<Scorer>[]>()([...models]);
+  const features = pool.mapIterable(prepare, lines, { refs: true });
+  expectType<AsyncGenerator<ObjectRef<Float32Array<ArrayBuffer>>, void>>()(features);
+  expectType<AsyncGenerator<number, void>>()(pool.mapIterable(models.call.predict, features, { ordered: false }));
+  expectType<number[]>()(await pool.map(models.with({ timeout: 1 }).predict, features, { args: [2] }));
+  expectType<AsyncGenerator<number | ObjectRef<number>, void>>()(pool.mapIterable(models.predict, features, { refs }));
+  pool.mapIterable(models.call.scale, features, { args: [pool.store.put(2)] });
+  // @ts-expect-error: the method needs another argument.
+  pool.mapIterable(models.call.scale, features);
+  // @ts-expect-error: the argument has another type.
+  pool.mapIterable(models.call.scale, features, { args: ["2"] });
+  // @ts-expect-error: the items have another type.
+  pool.mapIterable(models.call.predict, lines);
+  // @ts-expect-error: the refs have another type.
+  pool.mapIterable(models.call.predict, [pool.store.put("text")]);
+  // @ts-expect-error: `load` needs its argument.
+  await Model.createGroup({ size: 4 });
+}
+
 /** What resembles the calls in task-mistakes.ts, but works. */
 export async function useRefParameters(pool: Pool, ref: ObjectRef<string>, nested: ObjectRef<ObjectRef<string>>) {
   task(meta, "outer", (inner: ObjectRef<string>) => inner).submit(nested);

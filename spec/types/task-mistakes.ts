@@ -72,3 +72,9 @@ pool.map(async, [1]);
 pool.map(add, [1]);
 // @ts-expect-error: pass the other arguments
 pool.map(add, [1], { chunk: 2 });
+// @ts-expect-error: pass the other arguments
+pool.mapIterable(add, [1]);
+// @ts-expect-error: call task.submit(item)
+pool.mapIterable(sync, [1]);
+// @ts-expect-error: nest the ref
+Reader.createGroup({ size: 2, args: [ref] });

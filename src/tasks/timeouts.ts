@@ -144,7 +144,7 @@ export const MAX_RETRY_DELAY_MS = 10_000;
 /** How soon a worker notices that its running tasks are waiting for the store, so that another can start. */
 export const IDLE_TASK_POLL_MS = 1;
 
-/** How often a map that yields refs checks its calls in a cluster. */
+/** How often a map that yields refs checks its calls in a cluster. Any map checks its limits at the longest interval. */
 export const MAP_POLL_MS = { initial: 1, max: 50 };
 
 /** How long `mapIterable` waits for its source to fill a chunk. */

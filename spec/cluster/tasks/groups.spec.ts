@@ -1,9 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../../scripts/paths.ts";
 import { type ConnectedPool, Pool } from "../../../src/tasks/index.ts";
 import { withoutDirectory } from "../../support/directory.ts";
-import { batch, Model, step } from "../../tasks/batch-jobs.ts";
+import { until } from "../../support/until.ts";
+import { batch, linesIn, Model, step } from "../../tasks/batch-jobs.ts";
 import { testGroups } from "../../tasks/group-checks.ts";
 import { TestCluster } from "../cluster.ts";
 
@@ -42,5 +44,20 @@ describe.skipIf(withoutDirectory)("on the GPUs of another node", () => {
     const steps = range(5).map(value => ({ value, fails: value === 3 }));
     const refs = pool.mapIterable(step.with(there), steps, { refs: true });
     await expect(Array.fromAsync(refs)).rejects.toMatchObject({ name: "TaskError", index: 3 });
+  }, 60_000);
+
+  test("an idempotent call runs on another node if its own dies", async () => {
+    await cluster.add([...OPTIONS, "--resources", "gpu=1", "--node-name", "n2"]);
+    await cluster.untilComplete();
+    await using group = await Model.createGroup({ size: 3, idempotent: true, ...GPU });
+    const [log, gate] = ["log", "gate"].map(name => join(cluster.nodes[0]!.folder.path, name)) as [string, string];
+    const values = pool.map(
+      group.call.step,
+      range(9).map(value => ({ value, log, gate })),
+    );
+    await until(() => linesIn(log).length === 3);
+    await cluster.nodes[2]!.kill();
+    writeFileSync(gate, "");
+    expect(await values).toEqual(range(9));
   }, 60_000);
 });

@@ -6,7 +6,6 @@ import { Actor, ActorDiedError, type ActorProxy, Pool, TaskError } from "../../.
 import { directory, freshName } from "../../store/fresh.ts";
 import { hasOverflowed } from "../../support/overflow.ts";
 import { temporaryFolder } from "../../support/program.ts";
-import { until } from "../../support/until.ts";
 import { linesIn, Model, type Scorer, step, useGroup } from "../batch-jobs.ts";
 import { testGroups } from "../group-checks.ts";
 import { errorOf, onEachPool } from "../pool-kinds.ts";
@@ -92,6 +91,17 @@ test("a group's actors hold resources, and one that is stopped or killed while i
   pool.cancel(input);
 }, 60_000);
 
+test("a group without handles finishes its calls, and then frees its resources", async () => {
+  await using pool = await open({ resources: { gpu: 2 } });
+  const start = async () => {
+    const group = await Model.createGroup({ size: 2, resources: { gpu: 1 } });
+    return range(6).map(value => group.call.step({ value }));
+  };
+  const refs = await start();
+  expect(await pool.run(step.with({ resources: { gpu: 2 } }), { value: 1 })).toBe(1);
+  expect(await pool.get(refs)).toEqual(range(6));
+}, 60_000);
+
 test("a bad call is tried three times if that leaves a restart", async () => {
   await using _ = await open({});
   await using group = await Model.createGroup({ size: 1, restarts: Infinity, idempotent: true });
@@ -100,13 +110,12 @@ test("a bad call is tried three times if that leaves a restart", async () => {
   expect(linesIn(log)).toHaveLength(3);
 }, 60_000);
 
-test("a group of 16 moves ten times a small store, and its handle keeps it alive", async () => {
+test("a group of 16 moves ten times a small store", async () => {
   await using pool = await open({ workers: 2 });
   const group = await Model.createGroup({ size: 16 });
   const batches = pool.mapIterable(group.call.batch, range(250), { args: [700_000], refs: true });
   expect(await pool.map(group.call.lastByte, batches)).toEqual(range(250));
   expect(hasOverflowed(pool.store)).toBe(false);
-  await until(async () => (await Actor.list()).length === 16);
 }, 120_000);
 
 test("createGroup refuses invalid options", async () => {

@@ -38,7 +38,7 @@ test("scores every flight once although an actor is killed", async () => {
     if (flights === 10_000) process.kill(pid, "SIGKILL");
   }
   expect(flights).toBe(200_000);
-  expect(hasOverflowed(pool.store)).toBe(false);
+  expect(hasOverflowed(pool.store as never)).toBe(false);
   await until(async () => (await Actor.list()).some(({ restarts }) => restarts === 1));
 }, 60_000);
 

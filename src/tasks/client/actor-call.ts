@@ -7,6 +7,7 @@ import { ignore } from "../../rpc/dispatch.ts";
 import { pendingOf } from "../../store/access.ts";
 import { cancelledCall, rejectResults } from "../protocol/failure.ts";
 import type { ActorId } from "../protocol/messages.ts";
+import type { OpenPool } from "./current.ts";
 import type { Canceller } from "./signals.ts";
 import { RefStream } from "./stream.ts";
 import { checkSignal, normalizeTimeout } from "./submit-options.ts";
@@ -71,7 +72,12 @@ export function callWithin(pool: Canceller, method: string, limits: CallLimits, 
 }
 
 /** Like `callWithin`, for a generator. The limits apply until it has yielded its last value. */
-export function streamWithin(pool: Canceller, method: string, limits: CallLimits, send: () => RefStream): RefStream {
+export function streamWithin(
+  pool: Canceller & OpenPool,
+  method: string,
+  limits: CallLimits,
+  send: () => RefStream,
+): RefStream {
   if (limits.signal?.aborted) return new RefStream(cancelledResult(pool, method), cancelledResult(pool, method), pool);
   const stream = send();
   const { end, interruption } = stream.limited();

@@ -4,7 +4,7 @@ import { timeouts } from "../../base/timeouts.ts";
 import { BUFFER_THRESHOLD } from "../../object/object-encoder.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
-import { nextTurn, now, startTimeout, startUserTimeout, type Timeout } from "../../runtime/time/clock.ts";
+import { nextTurn, now, startInterval, startUserTimeout } from "../../runtime/time/clock.ts";
 import { maintenanceOf, refsOf, valuesOf } from "../../store/access.ts";
 import { countAsWait } from "../../store/wait/thread-waits.ts";
 import { bytesHere, errorIn, freeArguments, isPending, isUnfinished } from "../protocol/arguments.ts";
@@ -80,7 +80,7 @@ export class MapStream {
   #room: PromiseWithResolvers<void> | undefined;
   #more: PromiseWithResolvers<void> | undefined;
   /** Set while closing the pool waits for the reader. */
-  #reading: { readonly end: () => void; timer?: Timeout } | undefined;
+  #endReading: (() => void) | undefined;
   #readAt = 0;
 
   constructor(pool: MapPool, items: Items, settings: MapSettings) {
@@ -174,8 +174,7 @@ export class MapStream {
     this.#room?.reject(this.#stopped.signal.reason);
     this.#more?.resolve();
     this.#room = this.#more = undefined;
-    this.#reading?.timer?.cancel();
-    this.#reading?.end();
+    this.#endReading?.();
   }
 
   #cancelCalls(chunks: readonly RunningChunk[]): void {
@@ -208,14 +207,20 @@ export class MapStream {
   // Closing the pool waits for a reader. One that has dropped its iterator never says so, but stops asking for results.
   #noteReader(): void {
     this.#readAt = now();
-    if (this.#reading !== undefined || this.#stopped.signal.aborted) return;
-    const { promise, resolve: end } = Promise.withResolvers<void>();
+    if (this.#endReading !== undefined || this.#stopped.signal.aborted) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
     const check = () => {
-      const leftMs = timeouts.idleReaderMs - (this.#more === undefined ? now() - this.#readAt : 0);
-      this.#reading = leftMs > 0 ? { end, timer: startTimeout(check, leftMs).unref() } : void end();
+      if (this.#more === undefined && now() - this.#readAt > timeouts.idleReaderMs) this.#endReading?.();
+      // The window also widens without a finished call, if a node joins or the store gets space.
+      Promise.try(() => this.#onChange()).catch(error => this.#stop(error));
+    };
+    const timer = startInterval(check, MAP_POLL_MS.max).unref();
+    this.#endReading = () => {
+      this.#endReading = undefined;
+      timer.cancel();
+      resolve();
     };
     this.#pool.track(promise);
-    check();
   }
 
   // Adds a submitted chunk. Returns a promise if the next one must wait.
