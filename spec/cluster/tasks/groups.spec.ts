@@ -7,7 +7,7 @@ import { withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
 import { batch, linesIn, Model, step } from "../../tasks/batch-jobs.ts";
 import { testGroups } from "../../tasks/group-checks.ts";
-import { TestCluster } from "../cluster.ts";
+import { FAST_DEATH, TestCluster } from "../cluster.ts";
 
 const OPTIONS = ["--capacity", "16MiB", "--workers", "1", "--modules", join(root, "spec")];
 const GPU = { resources: { gpu: 1 } };
@@ -45,19 +45,22 @@ describe.skipIf(withoutDirectory)("on the GPUs of another node", () => {
     const refs = pool.mapIterable(step.with(there), steps, { refs: true });
     await expect(Array.fromAsync(refs)).rejects.toMatchObject({ name: "TaskError", index: 3 });
   }, 60_000);
+});
 
-  test("an idempotent call runs on another node if its own dies", async () => {
-    await cluster.add([...OPTIONS, "--resources", "gpu=1", "--node-name", "n2"]);
-    await cluster.untilComplete();
-    await using group = await Model.createGroup({ size: 3, idempotent: true, ...GPU });
-    const [log, gate] = ["log", "gate"].map(name => join(cluster.nodes[0]!.folder.path, name)) as [string, string];
-    const values = pool.map(
-      group.call.step,
-      range(9).map(value => ({ value, log, gate })),
-    );
-    await until(() => linesIn(log).length === 3);
-    await cluster.nodes[2]!.kill();
+test.skipIf(withoutDirectory)(
+  "an idempotent call runs on another node if its own dies",
+  async () => {
+    await using cluster = await TestCluster.start(2, [...OPTIONS, "--resources", "gpu=1"], { timeouts: FAST_DEATH });
+    const directory = cluster.nodes[0]!.folder.path;
+    await using pool = await Pool.connect("main", { directory });
+    await using group = await Model.createGroup({ size: 2, idempotent: true, ...GPU });
+    const [log, gate] = [join(directory, "log"), join(directory, "gate")];
+    const steps = range(9).map(value => ({ value, log, gate }));
+    const values = pool.map(group.call.step, steps);
+    await until(() => linesIn(log).length === 2);
+    await cluster.nodes[1]!.kill();
     writeFileSync(gate, "");
     expect(await values).toEqual(range(9));
-  }, 60_000);
-});
+  },
+  60_000,
+);
