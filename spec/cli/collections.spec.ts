@@ -98,8 +98,8 @@ describe("put --key", () => {
     const store = freshStore();
     const put = ["put", "--store", store.name];
     const flags =
-      "--csv --no-header --columns k,n:number --delimiter : --encoding cp1252 --no-quotes --null NA --ragged";
-    await output([...put, "map", "--key", "k", ...flags.split(" ")], Buffer.from('"\x80:NA\nb:1\nc\n', "latin1"));
+      "--csv --no-header --columns k,n:number --delimiter : --encoding cp1252 --no-quotes --null NA --ragged --skip-line 3";
+    await output([...put, "map", "--key", "k", ...flags.split(" ")], Buffer.from('"\x80:NA\nb:1\nx:y\nc\n', "latin1"));
     expect([...store.peek<SharedMap>("map")!.values()]).toEqual([{ k: '"€', n: null }, { k: "b", n: 1 }, { k: "c" }]);
     expect((await run([...put, "map", "--key", "k", "--csv", "--merge"], "k,n\nd,2\n")).err).toContain(
       "--columns n:number",

@@ -110,6 +110,8 @@ test.each<[string, string | Uint8Array, Request]>([
   ["line 2: a quoted cell is not closed", 'a,b\n1,"x\n2,"y"\n', {}],
   ["save it as UTF-8 (line 2 has the byte 0xE9)", Buffer.from("a\né\n", "latin1"), {}],
   ["UTF-16 without a byte-order mark", Buffer.from("a.com\n", "utf16le"), { format: "lines" }],
+  ["resembles data", "1e-05,2\n0.5,3\n", {}],
+  ["resembles data", "Ann,none,2\nBob,1,3\n", {}],
   ["a Parquet file", "PAR1\x15\x04\0PAR1", {}],
   ["starts with a JSON value", '{"a":1,"b":2}\n', {}],
   ["a set needs one column", "a,b\n1,2", { as: "set" }],
@@ -152,6 +154,7 @@ const KEYED = { as: "map", key: "k" } as const;
 const NO_HEADER = { header: false };
 const HEADER = { header: true };
 const TSV = { isTsv: true };
+const skip = (lines: string): Request => ({ skippedLines: [lines] });
 const latin1 = (text: string) => Buffer.from(text, "latin1");
 
 /** The input and its options, the option that the message must name, that option, and the members that it gives. */
@@ -330,6 +333,27 @@ test.each<Case>([
     typed("_1,n:string"),
     [{ _1: "a", n: "1 €" }],
   ],
+  ["Customers\n\nname\nAda\n", {}, "like a title: add --skip-line 1", skip("1"), [{ name: "Ada" }]],
+  ["Our staff, by town\n\nk,v\na,b\n", {}, "like a title: add --skip-line 1", skip("1"), [{ k: "a", v: "b" }]],
+  ["Source: A,B\nk,v\na,b\n", {}, "like a title: add --skip-line 1", skip("1"), [{ k: "a", v: "b" }]],
+  ["Staff\nk;v\na;b\n", { ragged: true }, "like a title: add --skip-line 1", skip("1"), [{ k: "a", v: "b" }]],
+  ["Staff,\n,\na,1\n", NO_HEADER, "like a title: add --skip-line 1", skip("1"), [{ _1: "a", _2: "1" }]],
+  ["By Ann,2024,x\nRank,2023,2024\n1,5,6", {}, "resembles data", skip("1"), [{ Rank: "1", 2023: "5", 2024: "6" }]],
+  ['k,Q1\nName,"Your\nage?"\na,7\n', {}, "add --skip-line 2 for a second header", skip("2"), [{ k: "a", Q1: "7" }]],
+  ['k,Q\nName,Age?\nid,"{""Id"":""Q""}"\na,7', KEYED, "--skip-line 2-3,", skip("2-3"), [["a", { k: "a", Q: "7" }]]],
+  ["Q,Q\nAge,Size\n7,8\n", {}, "add --skip-line 2 for", { ...HEADER, ...skip("2") }, [{ Q: "7", Q_1: "8" }]],
+  ["k,Q\n,Response\na,red\n", KEYED, "add --skip-line 2,", skip("2"), [["a", { k: "a", Q: "red" }]]],
+  ["k,n\na,1\nTotal,1\n", {}, "add --skip-line 3,", skip("3"), [{ k: "a", n: "1" }]],
+  [
+    "k,n\na,1\n\nb,\n",
+    {},
+    "like a note: add --skip-line 4, or --header",
+    HEADER,
+    [
+      { k: "a", n: "1" },
+      { k: "b", n: "" },
+    ],
+  ],
   ["1\n2\n", SET, "--no-header", NO_HEADER, ["1", "2"]],
   ["a,b\n", KEYED, "--no-header", { header: false, ...typed("k,v") }, [["a", { k: "a", v: "b" }]]],
   ["a,a\n1,2\n", {}, "--header", { header: true }, [{ a: "1", a_1: "2" }]],
@@ -352,6 +376,37 @@ test.each<[string, Request]>([
   ["k,name,price\nKey,Name,Price\ntext,text,EUR\na,Nut,2\n", KEYED],
 ])("a row of units is not stored: %j", async (input, request) => {
   await expect(read(input, request)).rejects.toThrow(/line 2\b.* units/);
+});
+
+test.each<[footer: string, lines: string]>([
+  [",\nSource: health office,\n", "4"],
+  ["\nSource: health office", "4"],
+  ["\nSource:,health office\n", "4"],
+  ["\n* provisional\n\nAs of May, or later\n", "4-6"],
+])("a note after the table is never a record: %j", async (footer, lines) => {
+  const table = "k,n\na,1\n";
+  const requests = [{}, KEYED, { ...KEYED, ...HEADER }, { as: "map", ...HEADER }, { ragged: true }, typed("n:number")];
+  for (const request of [...requests, NO_HEADER] as Request[]) {
+    await expect(read(table + footer, request)).rejects.toThrow(`like a note: add --skip-line ${lines},`);
+    expect(await read(table + footer, { ...request, ...skip(lines) })).toEqual(await read(table, request));
+  }
+});
+
+test("a note needs either a label or an empty row above it, also after a long table", async () => {
+  const table = `k,n\n${"a,1\n".repeat(20_000)}`;
+  await expect(read(`${table}Source: us,\n`)).rejects.toThrow("--skip-line 20002,");
+  await expect(read(`${table}\nCounted by us, in May\n`)).rejects.toThrow("--skip-line 20003,");
+});
+
+test("one row that needs its quotes settles them for the rows before and after it", async () => {
+  const doubtful = '2,"sizes:\nS,M"\n';
+  for (const proof of ['1,"said ""hi"", left"\n', '1,"a,b"\n', '1,"two\nlines"\n'])
+    for (const rows of [proof + doubtful, doubtful + "3,x\n".repeat(10_000) + proof])
+      for (const delimiter of ",\t") {
+        const input = `k,v\n${rows}`.replaceAll(",", delimiter);
+        expect(await read(input)).toEqual(await read(input, { quotes: true }));
+      }
+  await expect(read('k\tv\n1\t"Big\t\n2\t5"\t\n')).rejects.toThrow("--no-quotes");
 });
 
 test("a first record whose number is unknown is no row of units", async () => {
@@ -387,6 +442,17 @@ test.each([
   "name,n\nAnn,1\nBob,unknown\nCy,3\n",
   "year,NA,EU\n2024,1,2\n",
   "name,city\nAda,London\n",
+  "Country,Rank,2023,2024\nChile,1,5.5,6\nPeru,n/a,4,5\n",
+  "#,2023\n1,5\n",
+  "name,city\n\nAda,London\nBob,Rome\n",
+  "name,city\n\nAda,London\n\nBob,\n",
+  "name,city\nAda,London\n\nBob,\nCy,Rome\n",
+  "name\nAda\n\nBob\n",
+  "# x,y\n1,2\n",
+  "name\nAda,\nBob,\n",
+  "name,city,,\n\nAda,London,,\n",
+  "name,city\nAda,\n\nBob,\n",
+  "name,age\nAda,old\nAda,3\n",
   "sex,n\nTotal,1\nF,1\nTotal,2\n",
   'name,address\nAda,"1 Main St\nTown, IL"\n',
   'a\tb\n"x\ty"\t"two\nlines"\n',

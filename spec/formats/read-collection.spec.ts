@@ -148,6 +148,32 @@ test("a single record that may wrap the real ones needs a path, or to be a line"
   expect((await read(page, { key: "k", format: "jsonLines" })).members).toEqual([["page", JSON.parse(page)]]);
 });
 
+test("every kind of collection refuses an object that wraps the records", async () => {
+  const page = (results: unknown) => JSON.stringify({ count: 2, results });
+  for (const request of [{ key: "k" }, { as: "list" }, { as: "set" }, { as: "map" }] as const)
+    await expect(read(page([{ k: 1 }, { k: 2 }]), request)).rejects.toThrow("add --path results");
+  for (const [as, records] of [
+    ["list", [1, 2]],
+    ["list", []],
+    ["set", ["a", "b"]],
+    ["map", [["a", 1]]],
+  ] as [CollectionRequest["as"], unknown[]][]) {
+    await expect(read(page(records), { as })).rejects.toThrow("add --path results");
+    expect((await read(page(records), { as, path: "results" })).members).toEqual(records);
+  }
+  expect((await read(page([{}]), { as: "list", format: "jsonLines" })).members).toHaveLength(1);
+  expect((await read(page([{}]), { hasPath: true })).members).toHaveLength(2);
+  expect((await read('{"id":1,"tags":["a"]}', { as: "list" })).members).toHaveLength(1);
+  for (const map of [{ a: [{}] }, { a: [{}], b: null }, { a: [{}], b: [], c: 1 }, { a: ["x"], b: 1 }])
+    expect((await read(JSON.stringify(map), {})).members).toEqual(Object.entries(map));
+});
+
+test("an object that repeats a name with another value is no map", async () => {
+  await expect(read('{"mug":3,"m\\u0075g":4}', {})).rejects.toThrow(/the key "mug" .* --allow-duplicates/);
+  expect((await read('{"mug":3,"mug":4}', { allowsDuplicates: true })).members).toEqual([["mug", 4]]);
+  expect((await read('{"mug":3,"mug":3}', {})).members).toEqual([["mug", 3]]);
+});
+
 test("different records with one key are refused, however far apart they are", async () => {
   const lines = Array.from({ length: 20_000 }, (_, k) => `{"k":[${k}]}`);
   const repeats = ['{"k":[15000]}', '{"k":[15000],"v":1}', '{"k":[15000]}'];

@@ -18,6 +18,8 @@ export interface CsvOptions extends MemberOptions {
   readonly nulls?: readonly string[] | undefined;
   /** Whether rows may have fewer or more cells than the header. */
   readonly ragged?: boolean | undefined;
+  /** Lines such as `2` or `1-3,9`. The rows that start on them are skipped. */
+  readonly skippedLines?: readonly string[] | undefined;
   /** Whether the extension or the media type declares TSV. */
   readonly isTsv?: boolean;
 }
@@ -36,6 +38,17 @@ export function delimiterNamed(name: string): string | undefined {
   return /^(?:tab|\\t)$/i.test(name) ? "\t" : /^[^"\r\n]$/.exec(name)?.[0];
 }
 
+/** Parses the option `skippedLines`. Returns undefined if it is invalid. */
+export function lineRangesOf({ skippedLines = [] }: CsvOptions): [first: number, last: number][] | undefined {
+  const ranges = skippedLines
+    .flatMap(list => list.split(","))
+    .map((text): [number, number] => {
+      const [, first, last = first] = /^ *(\d+)(?:-(\d+))? *$/.exec(text) ?? [];
+      return [Number(first), Number(last)];
+    });
+  return ranges.every(([first, last]) => first >= 1 && last >= first) ? ranges : undefined;
+}
+
 /**
  * Detects the dialect from the start of a file.
  *
@@ -50,7 +63,14 @@ export function dialectOf(
 ): Dialect {
   const { header, quotes: hasQuotes = true, option } = options;
   const head = (hasQuotes ? text : text.replaceAll('"', "'")).replaceAll("\r\n", "\n");
-  const rows = [...head.matchAll(/(?:"[^"]*"|[^\r\n])+/g)].filter(([row]) => /[^\s",;|]/.test(row));
+  const ranges = lineRangesOf(options) ?? [];
+  const isSkipped = (line: number) => ranges.some(([first, last]) => line >= first && line <= last);
+  let line = 1;
+  const rows = [...head.matchAll(/(?:"[^"]*"|[^\r\n])+|[\r\n]/g)].filter(([row]) => {
+    const isKept = /[^\s",;|]/.test(row) && !isSkipped(line);
+    line += countLineBreaks(row);
+    return isKept;
+  });
   // Excel reads the delimiter from such a line, so some programs write it.
   const inFile = /^"?sep=(.)"?$/i.exec(rows[0]?.[0] ?? "")?.[1];
   if (inFile !== undefined) rows.shift();
@@ -72,7 +92,7 @@ export function dialectOf(
   const firstLine = 1 + countLineBreaks(head.slice(0, start));
 
   const hasDecimalPoint = delimiter === "," || (isTsv === true && first.fitting === 0 && fallback === ",");
-  const dialect = { delimiter, hasQuotes, isSpaced: best.isSpaced, start, firstLine, hasDecimalPoint };
+  const dialect = { delimiter, hasQuotes, isSpaced: best.isSpaced, isSkipped, start, firstLine, hasDecimalPoint };
 
   const splitsColumn = best === tab && tab.fitting === 0 && first.hasNames && (width === undefined || first.hasWidth);
   const rival = isTsv ? (splitsColumn ? first : undefined) : candidates.find(each => isRival(each, first));

@@ -5,7 +5,8 @@ import { SharedMap } from "../collections/index.ts";
 import { uniqueNames } from "./cells.ts";
 import { Column, columnsOf } from "./csv-columns.ts";
 import { type CsvOptions, type Dialect, dialectOf } from "./csv-dialect.ts";
-import { dataIn, hasOnlyValues, lastHeaderIn, MAX_TITLE_LINES, SAMPLE_SIZE, TOTAL, unitIn } from "./csv-header.ts";
+import { dataIn, isHeader, lastHeaderIn, MAX_TITLE_LINES, SAMPLE_SIZE, unitIn } from "./csv-header.ts";
+import { Footer, isLabelled, isSparse, skipOption } from "./csv-notes.ts";
 import { isFilled, type Row, RowReader } from "./csv-rows.ts";
 import { keyMatcher } from "./entry.ts";
 import { setOwn } from "./json-parser.ts";
@@ -33,9 +34,9 @@ export class CsvReader {
   #keyIndex = -1;
   /** Whether the next record could show that the header has no cell for a column of row names. */
   #mayLackName = false;
-  #doubtsQuotes = false;
-  /** The latest record, if no other before it starts with a label such as Total. Null once a record has followed one. */
-  #total: Row | null | undefined;
+  /** The first row that would also be valid if its quotes were text. Null once quotes are known to be in use. */
+  #quoteDoubt: Row | null | undefined;
+  readonly #footer: Footer;
 
   constructor(head: string, options: CsvOptions) {
     const { as, key, header } = options;
@@ -45,6 +46,8 @@ export class CsvReader {
     this.#named = [key ?? [], ...this.#types.keys().filter(name => name !== "")].flat();
     this.#nulls = new Set(options.nulls?.map(text => text.trim()));
     this.#width = as === "set" ? 1 : as === "map" && key === undefined ? 2 : undefined;
+    this.#footer = new Footer(options, this.#width === undefined);
+    if (options.quotes !== undefined) this.#quoteDoubt = null;
     this.#dialect =
       header === false
         ? dialectOf(head, [], this.#declared.length || this.#width, options)
@@ -69,21 +72,15 @@ export class CsvReader {
       }
       skipped = Math.max(0, skipped - text.length);
       // Don't wait for the end of a row that is already too wide, even with a column of row names.
-      const { cells } = reader.row;
-      const { length } = this.#names;
-      if (length > 0 && cells.length > length + 1 && !this.#options.ragged && isFilled(cells.at(-1)!))
+      const { cells, line } = reader.row;
+      const isWide = this.#names.length > 0 && cells.length > this.#names.length + 1 && isFilled(cells.at(-1)!);
+      if (isWide && !this.#options.ragged && !this.#dialect.isSkipped?.(line))
         this.#failWidth(reader.row, `at least ${cells.length}`);
     }
     yield this.#recordsOf(rows.concat(reader.end()));
+    if (this.#quoteDoubt) this.#failQuotes(this.#quoteDoubt);
     for (const { ambiguity } of this.#columns) if (ambiguity) throw ambiguity;
-    if (this.#total && this.#options.header === undefined) this.#checkTotal(this.#total);
-  }
-
-  #checkTotal(row: Row): void {
-    const [label, ...others] = row.cells.map(cell => cell.trim());
-    if (!hasOnlyValues(others, this.#options)) return;
-    const advice = `remove it, or add ${this.#options.option("header")} if it is a record`;
-    fail(row, `the last row starts with ${showValue(label)}, like a row of totals: ${advice}`);
+    this.#footer.end();
   }
 
   /** @throws RecordError if a column without a declared type would put strings among values of other types in `old` */
@@ -128,38 +125,42 @@ export class CsvReader {
 
   #recordsOf(rows: Row[]): InputRecord[] {
     if (this.#names.length === 0 && rows.length > 0) {
-      if (this.#options.header === false) this.#nameColumns(rows[0]!);
+      if (this.#options.header === false) this.#nameColumns(rows[0]!, rows.slice(1));
       else this.#readHeader(rows.shift()!, rows.slice(0, SAMPLE_SIZE));
     }
     const records: InputRecord[] = [];
-    for (const row of rows) {
-      // In a file of one column, `""` is an empty cell. In any other, it is an empty row.
-      if (this.#names.length > 1 && row.cells.length === 1 && row.cells[0] === "") continue;
+    // In a file of one column, `""` is an empty cell. In any other, it is an empty row.
+    const filled = this.#names.length > 1 ? rows.filter(({ cells }) => cells.length > 1 || cells[0] !== "") : rows;
+    for (const row of this.#footer.recordsIn(filled, this.#names.length)) {
       if (!this.#repeatsHeader(row)) records.push({ value: this.#valueOf(row), line: row.line });
       this.#mayLackName = false;
-      if (this.#total !== undefined) this.#total = null;
-      else if (TOTAL.test(row.cells[0]!)) this.#total = row;
     }
     return records;
   }
 
-  #nameColumns(first: Row): void {
-    const { option, quotes } = this.#options;
+  #nameColumns(first: Row, rows: readonly Row[]): void {
+    const { option } = this.#options;
+    this.#checkTitle(first, rows, false, "remove the empty row below it if it is a record");
     const names = this.#declared.map(([name]) => name);
     const count = this.#width ?? first.cells.length;
     this.#setNames(names.length > 0 ? names : Array.from({ length: count }, (_, i) => `_${i + 1}`));
     this.#checkColumns(first, "the input", `. List all columns, in their order, with ${option("columns")}`);
-    this.#doubtsQuotes = quotes === undefined;
   }
 
   #readHeader(row: Row, sample: readonly Row[]): void {
-    const { header, quotes, option } = this.#options;
+    const { header, option } = this.#options;
     const names = row.cells.slice(0, row.cells.findLastIndex(isFilled) + 1).map(cell => cell.trim());
     const choice = `add ${option("header")} if it is the header, or ${option("no-header")} if it is data`;
     // To name the column of row names confirms that the rows have one.
     const isOneShort = sample[0]?.cells.length === names.length + 1 && names[0] !== "" && !names.includes("_1");
     if (isOneShort && this.#named.includes("_1")) names.unshift("");
     this.#setNames(names);
+    const below = sample.map(({ cells }) => cells.map(cell => cell.trim()));
+    // A row that is too wide or repeats the header has an error of its own, which says more.
+    const isFaulty = sample.some(row => this.#widthOf(row) > names.length || this.#equalsHeader(row));
+    const isInDoubt = !header && (!isFaulty || this.#options.ragged || this.#width !== undefined);
+    // This comes first, because the other errors advise an option that would store a second header as a record.
+    if (isInDoubt) this.#checkSecondHeader(row, sample, [names, ...below]);
     const renamed = this.#columns.findIndex(({ name }, i) => name !== (names[i] || `_${i + 1}`));
     if (renamed >= 0 && !header) {
       const [name, unique] = [names[renamed] || `_${renamed + 1}`, this.#columns[renamed]!.name].map(showValue);
@@ -172,38 +173,40 @@ export class CsvReader {
       `. ${this.#titleAdvice()}. ${others}. If it is split wrongly, add ${option("delimiter")}`,
     );
     this.#mayLackName = row.cells.length === this.#names.length && this.#width === undefined;
-    this.#doubtsQuotes = quotes === undefined && row.quoted === undefined;
-    if (!header) this.#checkHeader(row, names, sample, choice);
+    if (row.quoted !== undefined) this.#quoteDoubt = null;
+    if (!isInDoubt || this.#named.length > 0) return;
+    const isBare = names.length === 1 || this.#dialect.isSpaced;
+    if (!isHeader(names, below, this.#options))
+      this.#checkTitle(row, sample, isBare, `${option("header")} if it is the header`);
+    // A set or a map of pairs does not store the names, so a wrong guess would leave no trace.
+    if (this.#width !== undefined) fail(row, `the row may be the header or data${listFields(names)}: ${choice}`);
+    const data = dataIn(names, below, this.#options);
+    if (data !== undefined) fail(row, `the header resembles data, because it has ${showValue(data)}: ${choice}`);
   }
 
-  /** Refuses a first row that may not be the header, and a second one that may belong to it. */
-  #checkHeader(row: Row, names: readonly string[], sample: readonly Row[], choice: string): void {
+  /** @param isBare whether the row is one cell or one sentence, so that an empty row below it is evidence enough */
+  #checkTitle(row: Row, [next, third]: readonly Row[], isBare: boolean, otherwise: string): void {
+    const isHeading = this.#options.header !== false && (isLabelled(row) || this.#names.length === 1);
+    const isNote = isLabelled(row) || isSparse(row, next ? this.#widthOf(next) : 0);
+    if (next?.isApart && !third?.isApart ? isNote || isBare : isNote && isHeading)
+      fail(row, `the row looks like a title: add ${skipOption(this.#options, row)}, or ${otherwise}`);
+  }
+
+  /** Refuses rows after the first that may be the header, or belong to it. `table` has the cells of all of them. */
+  #checkSecondHeader(row: Row, sample: readonly Row[], table: readonly string[][]): void {
     const options = this.#options;
     const { option } = options;
-    // A row that is too wide or repeats the header has an error of its own, which says more.
-    const end = sample.findIndex(row => this.#widthOf(row) > names.length || this.#equalsHeader(row));
-    if (end >= 0 && !options.ragged && this.#width === undefined) return;
-    const below = sample.map(({ cells }) => cells.map(cell => cell.trim()));
-    if (this.#named.length === 0) {
-      const rows = [names, ...below];
-      const at = lastHeaderIn(rows, options);
-      const name = rows[at]?.find(name => name !== "" && !rows.slice(0, at).some(cells => cells.includes(name)));
-      if (at > 0 && name !== undefined) {
-        const other = `line ${sample[at - 1]!.line}`;
-        const advice = `add ${option("header")} if ${other} is a record, and also ${option("columns", `${name}:string`)} if it is the header. If it has units, remove it`;
-        fail(row, `the header may be this line or ${other}: ${advice}`);
-      }
-      // A set or a map of pairs does not store the names, so a wrong guess would leave no trace.
-      if (this.#width !== undefined) fail(row, `the row may be the header or data${listFields(names)}: ${choice}`);
-      const data = dataIn(names, below, options);
-      if (data !== undefined) fail(row, `the header resembles data, because it has ${showValue(data)}: ${choice}`);
+    const skip = (count: number) => `add ${skipOption(options, sample[0]!, sample[count - 1])}`;
+    const at = this.#named.length === 0 ? lastHeaderIn(table, options) : -1;
+    const name = table[at]?.find(name => name !== "" && !table.slice(0, at).some(cells => cells.includes(name)));
+    if (at > 0 && name !== undefined) {
+      const other = `line ${sample[at - 1]!.line}`;
+      const advice = `add ${option("header")} if ${other} is a record, and also ${option("columns", `${name}:string`)} if it is the header`;
+      fail(row, `the header may be this line or ${other}: ${skip(at)} for a second header or units. Or ${advice}`);
     }
-    const { at, unit } = unitIn(below, i => !this.#types.get(this.#columns[i]?.name ?? ""), options) ?? {};
-    if (at !== undefined)
-      fail(
-        sample[at]!,
-        `the row has ${showValue(unit)} above the records, like a row of units: remove it, or add ${option("header")} if it is a record`,
-      );
+    const { count, unit } = unitIn(table.slice(1), i => !this.#types.get(this.#columns[i]?.name ?? ""), options) ?? {};
+    const problem = `the row has ${showValue(unit)} above the records, like a second header or a row of units`;
+    if (count) fail(sample[0]!, `${problem}: ${skip(count)}, or ${option("header")} if it is a record`);
   }
 
   /** Databases write TSV without quoting, so its quotes may be text. A single column may only seem to be TSV. */
@@ -258,7 +261,7 @@ export class CsvReader {
   }
 
   /** The number of cells, without the empty ones after the last column. */
-  #widthOf({ cells }: Row): number {
+  #widthOf({ cells }: Pick<Row, "cells">): number {
     const { length } = this.#names;
     return cells.length <= length ? cells.length : Math.max(length, cells.findLastIndex(isFilled) + 1);
   }
@@ -271,7 +274,7 @@ export class CsvReader {
     // A set or a pair has no place for further cells.
     if (count !== names.length && (!ragged || count > (this.#width ?? count))) this.#failWidth(row, cells.length);
     if (count > this.#columns.length) this.#addColumns(count);
-    if (this.#doubtsQuotes && row.quoted !== undefined) this.#checkQuotes(row);
+    if (this.#quoteDoubt !== null && row.quoted !== undefined) this.#checkQuotes(row);
     if (this.#width === 1) return this.#cellOf(row, 0);
     if (this.#width === 2) return [this.#cellOf(row, 0), count === 1 ? null : this.#cellOf(row, 1)];
     const record = {};
@@ -282,7 +285,7 @@ export class CsvReader {
         if (i > 0 && i < names.length && header === undefined && this.#named.length === 0)
           fail(
             row,
-            `a column without a name has a cell: add ${option("header")} to name it "_${i + 1}". ${this.#titleAdvice()}`,
+            `a column without a name has a cell: add ${option("header")} to name it "_${i + 1}", with ${skipOption(this.#options, row)} if this row is a second header. ${this.#titleAdvice()}`,
           );
       }
       setOwn(record, this.#columns[i]!.name, this.#cellOf(row, i));
@@ -306,7 +309,7 @@ export class CsvReader {
     if (!isFilled(key))
       fail(
         row,
-        `the key ${showValue(column.name)} is empty, as in a row of units or totals: remove the row, or use ${keep}`,
+        `the key ${showValue(column.name)} is empty, as in a second header or a row of units or totals: add ${skipOption(this.#options, row)}, or use ${keep}`,
       );
     fail(
       row,
@@ -326,38 +329,25 @@ export class CsvReader {
     return fail({ line }, `${showValue(text)} marks a missing value, but is in quotes here: ${advice}`);
   }
 
-  /** Refuses a row that would also be valid if its quotes were text. */
+  /** A doubled quote shows that cells are quoted on purpose. So does a row that would be invalid without quotes. */
   #checkQuotes(row: Row): void {
     const { delimiter, isSpaced } = this.#dialect;
-    const isTabbed = this.#isTabbed();
-    for (const [i, cell] of row.cells.entries()) {
-      if (!row.quoted![i]) continue;
-      const hasLines = cell.includes("\n") || cell.includes("\r");
-      if (hasLines && cell.includes(delimiter)) {
-        const isProse = !isSpaced && cell.includes(`${delimiter} `);
-        if (isTabbed || (!isProse && this.#hasWholeRows(row)))
-          this.#failQuotes(row, "a quoted cell spans lines that look like rows, so its quotes may be stray ones");
-      }
-      // A doubled quote shows that a cell was quoted on purpose. So does a tab or line break that would spoil the row.
-      if (
-        isTabbed &&
-        !cell.includes('"') &&
-        (this.#options.ragged || !/[\t\r\n]/.test(cell) || this.#hasWholeRows(row))
-      )
-        this.#failQuotes(row, `the cell ${showValue(cell)} is in quotes, which are text in many TSV files`);
-    }
+    const cells = row.cells.filter((_, i) => row.quoted![i]);
+    const isSplit = cells.some(cell => cell.includes(delimiter) || /[\r\n]/.test(cell));
+    const lines = isSplit ? row.cells.join(delimiter).split(/[\r\n]+/) : [];
+    const isWhole = lines.every(line => this.#widthOf({ cells: line.split(delimiter) }) === this.#names.length);
+    const spansRows = (cell: string) =>
+      /[\r\n]/.test(cell) && cell.includes(delimiter) && (isSpaced || !cell.includes(`${delimiter} `));
+    if (cells.some(cell => cell.includes('"')) || (!isWhole && !this.#options.ragged)) this.#quoteDoubt = null;
+    else if (this.#isTabbed() || (isWhole && cells.some(spansRows))) this.#quoteDoubt ??= row;
   }
 
-  /** Whether each line of a row has a cell for each column. */
-  #hasWholeRows({ cells }: Row): boolean {
-    const { delimiter } = this.#dialect;
-    const lines = cells.join(delimiter).split(/[\r\n]+/);
-    return lines.every(line => line.split(delimiter).length === this.#names.length);
-  }
-
-  #failQuotes(row: Row, problem: string): never {
+  #failQuotes({ cells, quoted, line }: Row): never {
     const { option } = this.#options;
-    fail(row, `${problem}: add ${option("no-quotes")} if quotes are ordinary text, or else ${option("quotes")}`);
+    const problem = cells.some(cell => /[\r\n]/.test(cell))
+      ? "a quoted cell spans lines that look like rows, so its quotes may be stray ones"
+      : `the cell ${showValue(cells[quoted!.indexOf(true)])} is in quotes, which are text in many TSV files`;
+    fail({ line }, `${problem}: add ${option("no-quotes")} if quotes are ordinary text, or else ${option("quotes")}`);
   }
 
   #failWidth(row: { line: number }, count: number | string): never {
@@ -383,6 +373,6 @@ export class CsvReader {
   #titleAdvice(): string {
     const { option } = this.#options;
     const options = `${option("header")} and ${option("columns", "NAME:string")}`;
-    return `If line ${this.#dialect.firstLine} is a title, add ${options} with a name that only the header has`;
+    return `If line ${this.#dialect.firstLine} is a title, add ${skipOption(this.#options, { line: this.#dialect.firstLine })}, or ${options} with a name that only the header has`;
   }
 }

@@ -17,6 +17,8 @@ export interface Row {
   /** True at the index of each quoted cell. Undefined if there is none. */
   quoted: boolean[] | undefined;
   readonly line: number;
+  /** Whether an empty row precedes it. */
+  readonly isApart: boolean;
 }
 
 export interface Syntax {
@@ -25,6 +27,8 @@ export interface Syntax {
   /** Whether a space follows each delimiter, as in a file that was typed. */
   readonly isSpaced: boolean;
   readonly firstLine: number;
+  /** Whether to drop the row that starts on a line. */
+  readonly isSkipped?: ((line: number) => boolean) | undefined;
 }
 
 /** Takes linear time, wherever the text is cut into pieces. CRLF must have been converted to LF. */
@@ -42,12 +46,12 @@ export class RowReader {
     readonly option: MemberOptions["option"],
   ) {
     this.#line = syntax.firstLine;
-    this.row = { cells: [], quoted: undefined, line: this.#line };
+    this.row = { cells: [], quoted: undefined, line: this.#line, isApart: false };
   }
 
-  /** Returns the rows that end in `text`, except for empty ones. @throws RecordError */
+  /** Returns the rows that end in `text`, except for empty and skipped ones. @throws RecordError */
   read(text: string): Row[] {
-    const { hasQuotes, isSpaced } = this.syntax;
+    const { hasQuotes, isSpaced, isSkipped } = this.syntax;
     const delimiter = this.syntax.delimiter.charCodeAt(0);
     const find = (mark: string, from: number) => (text.indexOf(mark, from) + 1 || text.length + 1) - 1;
     // Each is searched for again only once it has been passed, so that a rare one costs no scan per cell.
@@ -106,8 +110,10 @@ export class RowReader {
       state = START;
       if (code === delimiter) continue;
       checkLength(row, at - rowStart, "row");
-      if (row.cells.some(isFilled) || (row.quoted && row.cells.length === 1 && row.cells[0] === "")) rows.push(row);
-      row = { cells: [], quoted: undefined, line: ++this.#line };
+      const isEmpty = !row.cells.some(isFilled) && !(row.quoted && row.cells.length === 1 && row.cells[0] === "");
+      const isKept = !isEmpty && !isSkipped?.(row.line);
+      if (isKept) rows.push(row);
+      row = { cells: [], quoted: undefined, line: ++this.#line, isApart: isEmpty || (!isKept && row.isApart) };
       rowStart = at + 1;
     }
     [this.row, this.#cell, this.#state, this.#length] = [row, cell, state, text.length - rowStart];

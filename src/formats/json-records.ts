@@ -32,7 +32,10 @@ export interface InputRecord extends Place {
 export interface RecordSelection {
   /** The field that holds the array of records in each top-level value. Dots lead into nested objects and arrays. */
   readonly path?: string;
-  /** Whether the path may end at an object, whose records are then `[name, value]` pairs. Default: false. */
+  /**
+   * Whether the path may end at an object, whose records are then `[name, value]` pairs. Without a path, so may the
+   * first top-level value. Default: false.
+   */
   readonly allowsObject?: boolean;
   /**
    * Without a path: whether a top-level array holds records or is one itself, judged by the first character within it.
@@ -79,6 +82,8 @@ export class JsonRecordReader {
   /** The number of top-level values so far, and of those whose elements were records. */
   values = 0;
   arrays = 0;
+  /** The line of the top-level object whose properties are the records, if any. */
+  objectLine: number | undefined;
   readonly #path: string | undefined;
   readonly #allowsObject: boolean;
   readonly #holdsRecords: (first: string) => boolean;
@@ -124,7 +129,10 @@ export class JsonRecordReader {
           }
           isOpened = this.#holdsRecords(first ?? "]");
         }
-        if (isTop) this.values++;
+        if (isTop && this.values++ === 0 && this.#path === undefined && this.#allowsObject && text[at] === "{") {
+          isOpened = true;
+          this.objectLine = this.#line;
+        }
         if (isTop && !isOpened && this.#hasLines) {
           if (lineEnd < at) lineEnd = text.indexOf("\n", at) >>> 0;
           const value = lineEnd < text.length ? this.#tryLine(text.slice(at, lineEnd)) : undefined;
@@ -135,7 +143,7 @@ export class JsonRecordReader {
             continue;
           }
         }
-        if (isOpened) this.#enter("[", undefined);
+        if (isOpened) this.#enter(text[at]!, undefined);
         if (isOpened || this.#step(text[at]!)) {
           this.#column++;
           at++;

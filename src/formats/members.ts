@@ -7,6 +7,10 @@ import { type InputRecord, listFields, type Place, placeOf, RecordError } from "
 
 /** How many levels of a record are searched for an array, to suggest its path. */
 const MAX_SUGGESTED_DEPTH = 3;
+/** Records often have arrays of plain values, such as tags. Such an array holds the records only under these names. */
+const LIST_NAME = /^(?:data|results?|items|records|rows|entries|list)$/i;
+
+const NOT_A_PAIR = "not a [key, value] pair with a string, a number or an array of those as key";
 
 export interface MemberOptions {
   readonly as: "map" | "set" | "list";
@@ -26,6 +30,9 @@ export class Members {
   readonly #lineOffsets: [from: number, offset: number][] = [];
   /** A hint for input with only one record, which seems to wrap the real ones. */
   pathAdvice: string | undefined;
+  /** Of the properties of an object that is read as a map: the first two arrays, and whether any has another type. */
+  readonly #arrays: [name: string, first: unknown][] = [];
+  #isMixed = false;
 
   constructor(options: MemberOptions) {
     this.#options = options;
@@ -35,17 +42,39 @@ export class Members {
   of(record: InputRecord): unknown {
     const { as, key: field } = this.#options;
     const { value, index, line } = record;
-    if (this.count++ === 0 && index === undefined && field !== undefined)
-      this.pathAdvice = this.#suggestPath(value, field);
+    if (this.count++ === 0 && index === undefined) this.pathAdvice = this.#suggestPath(value);
     if (as === "list") return value;
     if (as === "set")
       return (
         keyFromJson(value) ??
-        fail(record, `the record is ${showValue(value)}, but a set holds strings, numbers and arrays of those`)
+        fail(
+          record,
+          `the record is ${showValue(value)}, but a set holds strings, numbers and arrays of those${this.#firstAdvice()}`,
+        )
       );
     const offset = index === undefined ? line! - this.count : Number.NaN;
     if (!Object.is(offset, this.#lineOffsets.at(-1)?.[1])) this.#lineOffsets.push([this.count, offset]);
     return field === undefined ? this.#pair(record) : this.#keyed(record, field);
+  }
+
+  noteProperty([name, value]: [string, unknown]): void {
+    if (!Array.isArray(value)) this.#isMixed ||= value !== null;
+    else if (this.#arrays.length < 2) this.#arrays.push([name, value[0]]);
+  }
+
+  /** A hint for an object that seems to be no map, because it has one array of records among values of other types. */
+  get wrapperAdvice(): string | undefined {
+    if (this.#arrays.length !== 1 || !this.#isMixed) return undefined;
+    const { option } = this.#options;
+    const [path, first] = this.#arrays[0]!;
+    if (!isPlainObject(first) && !(isPair(first) && typeof first[0] === "string")) return undefined;
+    const key = isPair(first) ? "" : ` and ${option("key", "FIELD")}`;
+    return `${this.#pathAdvice(path)}${key}. If its properties are the entries, add ${option("path", ".")}`;
+  }
+
+  /** Refuses an object whose properties were read as entries, but which turns out to be one of several records. */
+  failObject(line: number): never {
+    return fail({ line }, `the record is an object, ${NOT_A_PAIR}${this.#keyAdvice()}`);
   }
 
   /** @throws RecordError if two records of a map differ, so that one of them would be lost */
@@ -64,13 +93,16 @@ export class Members {
     const key = isPair(value) ? keyFromJson(value[0]) : undefined;
     if (key !== undefined) return [key, (value as unknown[])[1]];
     // An array that starts with an object is taken for a pair, because some keys are written as objects.
-    const advice = isPlainObject(Array.isArray(value) ? value[0] : value)
-      ? `: name the field with its key, as in ${this.#options.option("key", "id")}`
-      : "";
-    return fail(
-      record,
-      `the record is ${showValue(value)}, not a [key, value] pair with a string, a number or an array of those as key${advice}`,
-    );
+    const advice = isPlainObject(Array.isArray(value) ? value[0] : value) ? this.#keyAdvice() : "";
+    return fail(record, `the record is ${showValue(value)}, ${NOT_A_PAIR}${advice}`);
+  }
+
+  #keyAdvice(): string {
+    return `: name the field with its key, as in ${this.#options.option("key", "id")}`;
+  }
+
+  #firstAdvice(): string {
+    return this.count === 1 && this.pathAdvice !== undefined ? `. ${this.pathAdvice}` : "";
   }
 
   #keyed(record: InputRecord, field: string): [Key, unknown] {
@@ -85,10 +117,8 @@ export class Members {
     const name = JSON.stringify(field);
     if (key !== undefined)
       fail(record, `the field ${name} is ${showValue(key)}, but a key must be a string, a number or an array of those`);
-    if (isPlainObject(value)) {
-      const advice = this.count === 1 && this.pathAdvice !== undefined ? `. ${this.pathAdvice}` : "";
-      fail(record, `the record has no field ${name}${listFields(Object.keys(value))}${advice}`);
-    }
+    if (isPlainObject(value))
+      fail(record, `the record has no field ${name}${listFields(Object.keys(value))}${this.#firstAdvice()}`);
     const { option } = this.#options;
     const advice = Array.isArray(value)
       ? `. For [key, value] pairs, use ${option("as", "map")} instead of ${option("key")}`
@@ -96,11 +126,19 @@ export class Members {
     return fail(record, `the record is ${showValue(value)}, not an object with the field ${name}${advice}`);
   }
 
-  /** Suggests the path of a nested array of objects. If `record` has the key field, those objects must have it too. */
-  #suggestPath(record: unknown, field: string): string | undefined {
-    const isRecord = (value: unknown) => isKey(fieldOf(value, field));
-    const path = pathOfArray(record, isRecord) ?? (isRecord(record) ? undefined : pathOfArray(record, isPlainObject));
-    return path && `If the records are in ${JSON.stringify(path)}, add ${this.#options.option("path", path)}`;
+  /** Suggests the path of a nested array of records. If `record` has the key field, those must have it too. */
+  #suggestPath(record: unknown): string | undefined {
+    const { key: field } = this.#options;
+    const isRecord = (value: unknown) => field !== undefined && isKey(fieldOf(value, field));
+    const isList = (_: unknown, name: string, parent: object) =>
+      field === undefined && (LIST_NAME.test(name) || (parent === record && Object.keys(parent).length === 1));
+    const matchers = isRecord(record) ? [isRecord] : [isRecord, isPlainObject, isList];
+    const path = matchers.map(matches => pathOfArray(record, matches)).find(path => path !== undefined);
+    return path && this.#pathAdvice(path);
+  }
+
+  #pathAdvice(path: string): string {
+    return `If the records are in ${JSON.stringify(path)}, add ${this.#options.option("path", path)}`;
   }
 }
 
@@ -121,10 +159,14 @@ function fieldOf(value: unknown, field: string): unknown {
 }
 
 /** Returns the path of the first array whose first element matches. */
-function pathOfArray(value: unknown, matches: (element: unknown) => boolean, depth = 0): string | undefined {
+function pathOfArray(
+  value: unknown,
+  matches: (first: unknown, name: string, parent: object) => boolean,
+  depth = 0,
+): string | undefined {
   if (!isPlainObject(value) || depth === MAX_SUGGESTED_DEPTH) return undefined;
   for (const [name, member] of Object.entries(value)) {
-    if (Array.isArray(member) && matches(member[0])) return name;
+    if (Array.isArray(member) && matches(member[0], name, value)) return name;
     const path = pathOfArray(member, matches, depth + 1);
     if (path !== undefined) return `${name}.${path}`;
   }

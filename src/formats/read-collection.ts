@@ -1,7 +1,6 @@
 /** Builds a collection from a file of records, for `plasmid put` and for PUT requests. */
 
 import type { Table } from "@uwdata/flechette";
-import { isPlainObject } from "../base/arguments.ts";
 import { countLineBreaks, decodeTextStream, EncodingError, encodingNamed } from "../base/text/text-file.ts";
 import { SharedList, SharedMap, SharedSet } from "../collections/index.ts";
 import { Builder } from "../collections/write/builder.ts";
@@ -9,7 +8,7 @@ import { loadArrow, openArrow } from "./arrow.ts";
 import { type Cell, Group, rowsOf, uniqueNames } from "./cells.ts";
 import { type Input, readAll } from "./chunks.ts";
 import { COLUMN_TYPES, columnsOf } from "./csv-columns.ts";
-import { type CsvOptions, delimiterNamed } from "./csv-dialect.ts";
+import { type CsvOptions, delimiterNamed, lineRangesOf } from "./csv-dialect.ts";
 import { CsvReader } from "./csv-records.ts";
 import { checkLength } from "./csv-rows.ts";
 import { explainRecords, isArrow, mayBeValid, type RecordAdvice, reasonOf, startOfText } from "./file-formats.ts";
@@ -38,6 +37,8 @@ export interface CollectionRequest extends CsvOptions, RecordAdvice {
   readonly charset?: string | undefined;
   /** Whether a record may replace an earlier one with the same key. */
   readonly allowsDuplicates?: boolean | undefined;
+  /** Whether a path was given, if only that of the top level, which confirms that it wraps no records. */
+  readonly hasPath?: boolean;
   /** Builds an array instead of a SharedList. */
   readonly isArray?: boolean;
   /** Names the input in messages. */
@@ -73,6 +74,8 @@ export function requestProblem(
   }
   if (delimiter !== undefined && delimiterNamed(delimiter) === undefined)
     return `${option("delimiter")} needs the word tab, or one character other than a quote or a line break, not ${JSON.stringify(delimiter)}`;
+  if (lineRangesOf(request) === undefined)
+    return `${option("skip-line")} needs line numbers from 1, such as 2 or 1-3,9, not ${JSON.stringify(request.skippedLines!.join())}`;
   if (encoding !== undefined && encodingNamed(encoding) === undefined)
     return `${option("encoding")} needs a name such as windows-1252, iso-8859-2, shift_jis or utf-16le, not ${JSON.stringify(encoding)}`;
   if (format === "lines" && as === "map") return `lines have no keys: use ${option("as", "set")}, or a list`;
@@ -110,7 +113,7 @@ export async function readCollection(input: Input, request: CollectionRequest): 
     explainRecords(input.head, input.isCompressed, isText ? { ...request, key: undefined } : request);
   const isBinary = isUtf16 || (head.includes("\0") && explain() !== undefined);
   const csv = format === "csv" ? new CsvReader(head, request) : undefined;
-  const allowsObject = as === "map" && request.key === undefined;
+  const allowsObject = as === "map" && request.key === undefined && (format === "json" || path !== undefined);
   const reader = new JsonRecordReader({ path, allowsObject, holdsRecords: first => holdsRecords(request, first) });
   const members = new Members(request);
   let isWholeTable = false;
@@ -120,8 +123,7 @@ export async function readCollection(input: Input, request: CollectionRequest): 
     yield await rowsIn(bytes, request);
   }
   function batches(): AsyncIterable<Iterable<InputRecord>> {
-    const json = readJson(input, reader);
-    if (isJson) return allowsObject && format === "json" ? spreadObject(json, request) : json;
+    if (isJson) return readJson(input, reader);
     if (path !== undefined) throw new RecordError(`only JSON needs a path: omit ${request.option("path")}`);
     if (!isText) return readTable();
     if (isBinary) throw new SyntaxError("it has zero bytes, so it is not in UTF-8");
@@ -156,6 +158,7 @@ export async function readCollection(input: Input, request: CollectionRequest): 
   // In a function of its own, so that the optimizing compiler need not compile all of this one.
   function add(records: Iterable<InputRecord>): void {
     for (const record of records) {
+      if (reader.objectLine !== undefined) addProperty(record);
       const member = members.of(record);
       if (as === "map") builder.addEntry(member);
       else if (as === "set") builder.addKey(member);
@@ -163,8 +166,15 @@ export async function readCollection(input: Input, request: CollectionRequest): 
       else builder.addElement(member);
     }
   }
+  function addProperty(record: InputRecord): void {
+    // Raise the memory limit per key. Even a short entry takes about 200 bytes, so ordinary objects would reach it.
+    request.onDecompress?.(VALUE_BYTES);
+    if (reader.values > 1) members.failObject(reader.objectLine!);
+    members.noteProperty(record.value as [string, unknown]);
+  }
   try {
     for await (const records of batches()) add(records);
+    if (reader.objectLine !== undefined && reader.values > 1) members.failObject(reader.objectLine);
   } catch (error) {
     throw explained(error);
   }
@@ -178,6 +188,8 @@ export async function readCollection(input: Input, request: CollectionRequest): 
     );
   if (isJson && format !== "jsonLines" && members.count === 1 && members.pathAdvice !== undefined)
     throw new RecordError(`${source} is one record, or wraps them. ${members.pathAdvice}. If it is one, ${asLines()}`);
+  if (!request.hasPath && members.wrapperAdvice !== undefined)
+    throw new RecordError(`${source} is a map, or wraps the records. ${members.wrapperAdvice}`);
   const withSource = (error: unknown) =>
     error instanceof RecordError ? new RecordError(`${source}, ${error.message}`, { cause: error }) : error;
   const checkRepeat = as === "map" && !request.allowsDuplicates ? members.checkRepeat : undefined;
@@ -239,31 +251,6 @@ async function* readLines(texts: AsyncIterable<string>): AsyncGenerator<InputRec
     yield records(lines);
   }
   yield records([rest]);
-}
-
-/** If the input is a single object (a map's JSON form), yields its `[key, value]` pairs. Other input is unchanged. */
-async function* spreadObject(
-  batches: AsyncIterable<Iterable<InputRecord>>,
-  { onDecompress }: CollectionRequest,
-): AsyncGenerator<Iterable<InputRecord>> {
-  let object: InputRecord | undefined;
-  let count = 0;
-  function* withoutObject(records: Iterable<InputRecord>): Generator<InputRecord> {
-    for (const record of records) {
-      if (count++ === 0 && record.index === undefined && isPlainObject(record.value)) object = record;
-      // If more records follow, the first object was a record too. Yield it, so that it is rejected as not a pair.
-      else yield object ?? record;
-    }
-  }
-  for await (const records of batches) yield withoutObject(records);
-  if (object === undefined) return;
-  const { value, ...place } = object;
-  const properties = value as Record<string, unknown>;
-  const keys = Object.keys(properties);
-  // Raise the memory limit per key. Even a short entry takes about 200 bytes, so ordinary objects would reach it.
-  onDecompress?.(keys.length * VALUE_BYTES);
-  // Create the pairs lazily, because together they would take more memory than the object.
-  yield keys.values().map(key => ({ value: [key, properties[key]], ...place }));
 }
 
 /** Whether the end marker is present. It is optional, but a schema without one suggests that the writer failed. */

@@ -131,6 +131,8 @@ describe("a PUT of records", () => {
         'a:b\n":NA\n1',
         "text/csv",
       ],
+      [[{ k: "a", n: "1" }], "as=list&skip-line=2&skip-line=4-5", "k,n\nName,Age\na,1\n\nSource: us", "text/csv"],
+      [Object.entries({ n: 1, rows: [{}] }), "as=map&path=.", '{"n":1,"rows":[{}]}', "application/json"],
       [RECORDS, "", LINES],
     ] as [unknown[], ...Parameters<typeof send>][]) {
       expect((await send(...request)).ok).toBe(true);

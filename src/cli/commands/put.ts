@@ -112,6 +112,7 @@ put
   .option("--no-quotes", "quotes in CSV are ordinary text")
   .option("--null <TEXT>", "store CSV cells with this text as null, such as NA; may be repeated", collect)
   .option("--ragged", "accept CSV rows with fewer or more cells than the header")
+  .option("--skip-line <LINES>", "skip the CSV rows on these lines, such as 2 for a second header, or 1-3,9", collect)
   .option("--allow-duplicates", "of different records with the same key, keep the last")
   .option("--sorted", "order the map or set by key, for range and prefix queries")
   .option("--merge", "with --key or --as: keep the other entries of the name's map or set, if it has one")

@@ -17,13 +17,14 @@ export interface CollectionFlags {
   quotes?: boolean;
   null?: string[];
   ragged?: true;
+  skipLine?: string[];
   allowDuplicates?: true;
   sorted?: true;
   merge?: true;
   replace?: true;
 }
 
-const CSV_FLAGS = ["columns", "header", "delimiter", "encoding", "quotes", "null", "ragged"] as const;
+const CSV_FLAGS = ["columns", "header", "delimiter", "encoding", "quotes", "null", "ragged", "skipLine"] as const;
 /** The flags that a suggested command repeats, by their names in Commander. */
 const REPEATED = [
   "key",
@@ -53,7 +54,7 @@ export function collectionRequestOf(
   const hasCsvExtension = !isArray && isNamedCsv;
   const csvFlag = CSV_FLAGS.find(name => flags[name] !== undefined && !(name === "encoding" && kind === "lines"));
   if (csvFlag !== undefined && kind !== "csv" && !hasCsvExtension) {
-    const needed = `--${flags[csvFlag] === false ? "no-" : ""}${csvFlag} needs --csv${csvFlag === "encoding" ? " or --lines" : ""}`;
+    const needed = `--${flags[csvFlag] === false ? "no-" : ""}${kebab(csvFlag)} needs --csv${csvFlag === "encoding" ? " or --lines" : ""}`;
     if (kind !== undefined) throw new UsageError(`${needed} instead of ${optionOf(kind)}`);
     throw new UsageError(isNamedCsv ? `${needed} for an array, or --key FIELD or --as KIND for a collection` : needed);
   }
@@ -79,9 +80,11 @@ export function collectionRequestOf(
     quotes,
     nulls: flags.null,
     ragged,
+    skippedLines: flags.skipLine,
     allowsDuplicates: flags.allowDuplicates,
     key,
     path: pathOf(path),
+    hasPath: path.length > 0,
     sorted,
     format: kind ?? (/\.(?:jsonl|ndjson|jsonlines)(?:\.gz)?$/i.test(file) ? "jsonLines" : undefined),
     source: inputName(file),
@@ -104,10 +107,14 @@ export function collectionRequestOf(
 
 function repeatedFlags(flags: Record<string, unknown>): string[] {
   return REPEATED.filter(name => flags[name] !== undefined).map(name => {
-    const flag = `--${name.replace(/[A-Z]/, letter => `-${letter.toLowerCase()}`)}`;
+    const flag = `--${kebab(name)}`;
     if (flags[name] === false) return `--no-${flag.slice(2)}`;
     return flags[name] === true ? flag : `${flag} ${quoted(String(flags[name]))}`;
   });
+}
+
+function kebab(name: string): string {
+  return name.replace(/[A-Z]/, letter => `-${letter.toLowerCase()}`);
 }
 
 function quotedFile(file: string): string {

@@ -236,6 +236,7 @@ const FLAGS = [
   { name: "no-quotes", about: "quotes in the CSV are ordinary text", type: "boolean" },
   { name: "null", about: "store CSV cells with this text as null, such as NA; may be repeated" },
   { name: "ragged", about: "accept CSV rows with fewer or more cells than the header", type: "boolean" },
+  { name: "skip-line", about: "skip the CSV rows on these lines, such as 2 for a second header, or 1-3,9" },
   { name: "allow-duplicates", about: "of different records with the same key, keep the last", type: "boolean" },
   { name: "sorted", about: "order the map or set by key", type: "boolean" },
   { name: "allow-empty", about: "replace an object even if the body has no JSON value", type: "boolean" },

@@ -117,7 +117,7 @@ function released({ store }: JobCall, ref: ObjectRef, isNew: boolean): Stored {
   return { ref: localText(ref), isNew };
 }
 
-const CSV_PARAMETERS = "columns header no-header delimiter encoding quotes no-quotes null ragged".split(" ");
+const CSV_PARAMETERS = "columns header no-header delimiter encoding quotes no-quotes null ragged skip-line".split(" ");
 
 /** Refuses a parameter of records that this PUT would ignore. @throws HttpError */
 export function checkNoStrayParameter(call: JobCall): void {
@@ -242,6 +242,7 @@ function collectionRequestOf(call: JobCall): CollectionRequest | undefined {
     as,
     key,
     path: pathOf(query.getAll("path")),
+    hasPath: query.has("path"),
     sorted,
     allowsDuplicates: flag(query, "allow-duplicates"),
     format,
@@ -286,6 +287,7 @@ function csvOptionsOf({ request, query }: JobCall): Partial<CollectionRequest> {
     quotes: choice("quotes"),
     nulls: query.getAll("null"),
     ragged: flag(query, "ragged"),
+    skippedLines: query.getAll("skip-line"),
   };
 }
 
