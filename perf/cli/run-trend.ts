@@ -3,7 +3,7 @@ import { withCommitCounts } from "../history/commit-counts.ts";
 import { HISTORY, HistoryError, readHistory } from "../history/line.ts";
 import { addMark, MARKS, readMarks } from "../history/marks.ts";
 import { anchorText, MIN_TREND_LINES, type Trend, trendsOf } from "../history/trend.ts";
-import { endText, searchCommand, shiftText } from "../history/trend-text.ts";
+import { endText, searchCommand, shiftText, unjudgedText } from "../history/trend-text.ts";
 import { PROBES } from "../probes/list.ts";
 import { currentName } from "../run/former-names.ts";
 import { columns } from "./columns.ts";
@@ -88,5 +88,7 @@ function show(trends: readonly Trend[]): void {
       const command = searchCommand(trend, shift);
       if (command !== undefined) console.log(`  ${command}`);
     }
+    const unjudged = unjudgedText(trend);
+    if (unjudged !== undefined) console.log(`\n${trend.probe}: ${unjudged}`);
   }
 }

@@ -1,6 +1,6 @@
 /** Describes the history in the same words for `bun perf trend` and the dashboard. */
 import { revisionText } from "./recording.ts";
-import { isRevision, type Shift, type Trend } from "./trend.ts";
+import { isRevision, type Shift, type Trend, unjudgedOf } from "./trend.ts";
 import { countText } from "./verdict.ts";
 
 /** Formats a shift, such as "+14.5% in 0123456789..9876543210 (103 commits)". */
@@ -9,6 +9,16 @@ export function shiftText(shift: Shift): string {
   const percent = `${change < 0 ? "-" : "+"}${Math.abs(change * 100).toFixed(1)}%`;
   if (since === revision) return `${percent} between two measurements of ${short(revision)}`;
   return `${percent} in ${rangeOf(shift)}${commits === undefined ? "" : ` (${countText(commits, "commit")})`}`;
+}
+
+/** Describes the newest records if they differ from those before. */
+export function unjudgedText(trend: Trend): string | undefined {
+  const { newest, level } = unjudgedOf(trend) ?? {};
+  if (newest === undefined) return undefined;
+  const ratios = `${newest.map(({ ratio }) => ratio.toFixed(2)).join(", ")} after a median of ${level!.toFixed(2)}`;
+  return newest.length === 1
+    ? `The newest record differs (${ratios}), but one is too few to judge.`
+    : `The newest ${newest.length} records differ (${ratios}), but are too few to judge.`;
 }
 
 /** The command that narrows a shift down to a commit. Undefined if its range has none. */

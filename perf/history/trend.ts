@@ -50,6 +50,26 @@ export interface Trend {
   commitsAfter?: number | undefined;
 }
 
+/** A new level is found reliably only once it has more lines than this. */
+const MAX_UNJUDGED_LINES = 3;
+/** Smaller differences of single lines are common noise. */
+const MIN_UNJUDGED_CHANGE = 0.1;
+
+/** Returns the newest lines if they have left the current level, but are too few for a shift, and that level's median. */
+export function unjudgedOf({ lines, shifts }: Trend): { newest: HistoryLine[]; level: number } | undefined {
+  for (let count = MAX_UNJUDGED_LINES; count > 0; count--) {
+    const before = lines.slice(shifts.at(-1)?.at ?? 0, -count).map(({ ratio }) => ratio);
+    if (before.length < MAX_UNJUDGED_LINES) continue;
+    const level = median(before);
+    const isOutside = (low: number, high = low) => high < Math.min(...before) || low > Math.max(...before);
+    const differs = ({ ratio }: HistoryLine) => isOutside(ratio) && Math.abs(ratio / level - 1) > MIN_UNJUDGED_CHANGE;
+    const { ratioLow, ratioHigh } = lines.at(-1)!;
+    const newest = lines.slice(-count);
+    if (newest.every(differs) && isOutside(ratioLow, ratioHigh)) return { newest, level };
+  }
+  return undefined;
+}
+
 /** Returns the trend that was measured last. */
 export function newestOf(trends: readonly Trend[]): Trend | undefined {
   return trends.toSorted((a, b) => b.lines.at(-1)!.at.localeCompare(a.lines.at(-1)!.at))[0];

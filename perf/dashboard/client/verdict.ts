@@ -1,8 +1,9 @@
 /** The top of the page, which answers whether anything has regressed. */
 import { type RecordedRow, type Recording, revisionText } from "../../history/recording.ts";
 import { newestOf, type Trend } from "../../history/trend.ts";
-import { endText, shiftText } from "../../history/trend-text.ts";
+import { endText, shiftText, unjudgedText } from "../../history/trend-text.ts";
 import { countText, verdictOf } from "../../history/verdict.ts";
+import { BUDGET } from "../../run/row.ts";
 import type { DashboardData } from "../data.ts";
 import { el, timeText } from "./elements.ts";
 import { rowHref, trendHref } from "./links.ts";
@@ -36,7 +37,7 @@ function runFindings(recording: Recording): HTMLElement[] {
     el(
       "li",
       {},
-      el("a", { href: rowHref(recording, row) }, `${row.bench}: ${row.what.trim()}`),
+      el("a", { href: rowHref(recording, row) }, `${row.bench}: ${row.what.trim()}${peerText(row)}`),
       ` (${standingNote(row)})`,
     );
   const others = recording.rows.filter(row => row.standing === "below" && !misses.includes(row));
@@ -54,6 +55,11 @@ function runFindings(recording: Recording): HTMLElement[] {
   ];
 }
 
+/** Rows of one benchmark may differ only in what they are measured against. */
+function peerText({ limit }: RecordedRow): string {
+  return limit === undefined || limit.what === BUDGET ? "" : `, against ${limit.what}`;
+}
+
 function historyFindings(trends: readonly Trend[]): HTMLElement[] {
   const newest = newestOf(trends);
   if (newest === undefined) return [];
@@ -63,7 +69,14 @@ function historyFindings(trends: readonly Trend[]): HTMLElement[] {
       .map(shift => el("li", {}, el("a", { href: trendHref(trend) }, `${trend.probe}: ${shiftText(shift)}`))),
   );
   const end = `The history ${items.length === 0 ? "has no unexplained change, and " : ""}${endText(newest)}.`;
-  return [...list("Unexplained changes in the history", items), el("p", { class: "caption" }, end)];
+  const recent = trends
+    .filter(trend => trend === newestOf(trends.filter(({ probe }) => probe === trend.probe)) && unjudgedText(trend))
+    .map(trend => el("li", {}, el("a", { href: trendHref(trend) }, trend.probe), `: ${unjudgedText(trend)}`));
+  return [
+    ...list("Unexplained changes in the history", items),
+    ...list("Possible changes", recent),
+    el("p", { class: "caption" }, end),
+  ];
 }
 
 function list(title: string, items: readonly HTMLElement[]): HTMLElement[] {

@@ -7,9 +7,10 @@ import { summaryOf } from "../../../perf/cli/summary.ts";
 import { collect } from "../../../perf/dashboard/collect.ts";
 import { pageOf } from "../../../perf/dashboard/page.ts";
 import type { Recording } from "../../../perf/history/recording.ts";
+import { trendsOf } from "../../../perf/history/trend.ts";
 import { root } from "../../../scripts/paths.ts";
 import { temporaryFolder } from "../../support/program.ts";
-import { regressedRun, revisionOf, writeFixture } from "./fixture.ts";
+import { fixtureHistory, regressedRun, revisionOf, writeFixture } from "./fixture.ts";
 
 const EXECUTABLE = ["chromium", "chromium-browser", "google-chrome"]
   .map(name => Bun.which(name))
@@ -200,8 +201,8 @@ describe.skipIf(EXECUTABLE === undefined)("the dashboard in a browser", () => {
     const [red] = await pixels(page, await themeColors(page, ["bad"]), "Suite-regressed");
     expect(red).toBeGreaterThan(150);
     for (const [name, view, shown, className] of [
-      ["sizes: put 4096", "Sizes", "regressed: 0.25×, baseline: 0.9×", "regressed"],
-      ["many: call 0", "Suite", "regressed: 0.25×, baseline: 0.9×", "regressed"],
+      ["sizes: put 4096, against memcpy", "Sizes", "regressed: 0.25×, baseline: 0.9×", "regressed"],
+      ["many: call 0, against memcpy", "Suite", "regressed: 0.25×, baseline: 0.9×", "regressed"],
       ["pauses: forced collections", "Suite", "over budget: 2 of 0 times", "regressed"],
       ["many: large put", "Suite", "machine changed", "unsure"],
     ] as const) {
@@ -308,6 +309,23 @@ describe.skipIf(EXECUTABLE === undefined)("the dashboard in a browser", () => {
     await follow(page.locator(".chips a", { hasText: "put" }));
     await page.waitForURL("**#history/put");
     expect(await textOf(page)).toContain("No change point.");
+    expect(faults).toEqual([]);
+  }, 30_000);
+
+  test("the history says that its newest records differ, and labels its axis with revisions", async () => {
+    const lines = fixtureHistory()
+      .filter(({ probe }) => probe === "put")
+      .slice(0, 14)
+      .map((line, i) => (i < 12 ? line : { ...line, ratio: 0.58, ratioLow: 0.56, ratioHigh: 0.6 }));
+    const path = join(directory.path, "fallen.html");
+    writeFileSync(path, await pageOf({ ...collect(fixture.history, fixture.marks), trends: trendsOf(lines, []) }));
+    await using opened = await open({ path, hash: "#noise" });
+    const { page, faults } = opened;
+    await page.evaluate("drawn = []; CanvasRenderingContext2D.prototype.fillText = text => drawn.push(text); 0");
+    await follow(page.locator("#verdict").getByRole("link", { name: "put", exact: true }));
+    expect(await textOf(page)).toMatch(/The newest 2 records differ \(0.58, 0.58 after .*\), but are too few to judge/);
+    expect(await textOf(page)).not.toContain("No change point");
+    await page.waitForFunction('drawn.includes("0c0c0c0")');
     expect(faults).toEqual([]);
   }, 30_000);
 

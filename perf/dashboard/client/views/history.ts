@@ -1,7 +1,7 @@
 import type uPlot from "uplot";
 import { revisionText } from "../../../history/recording.ts";
 import { anchorText, MIN_TREND_LINES, newestOf, type Trend } from "../../../history/trend.ts";
-import { endText, searchCommand, shiftText } from "../../../history/trend-text.ts";
+import { endText, searchCommand, shiftText, unjudgedText } from "../../../history/trend-text.ts";
 import { chip, color, el, emptyState, heading } from "../elements.ts";
 import { hrefOf, trendHref } from "../links.ts";
 import { axis, plot } from "../plot.ts";
@@ -9,6 +9,8 @@ import { nsText, threeDigits } from "../units.ts";
 import type { View } from "../view.ts";
 
 const TITLE = "History";
+/** In pixels, with the gap to the next label. */
+const REVISION_LABEL_WIDTH = 62;
 
 export const history: View = {
   id: "history",
@@ -34,7 +36,7 @@ export const history: View = {
       el("code", {}, "bun perf record"),
       " extends it.",
     );
-    container.append(shiftsOf(trend), chart, tip, end);
+    container.append(...findingsOf(trend), chart, tip, end);
     const x = trend.lines.map((_, i) => i);
     plot(chart, optionsOf(trend, tip), [x, trend.lines.map(line => line.ratio)]);
   },
@@ -64,6 +66,13 @@ function groupChips(trends: readonly Trend[], shown: Trend): HTMLElement[] {
     chip(trendHref(group), `${group.machine}, against ${anchorText(group.anchor)}`, group === shown),
   );
   return [el("div", { class: "chips" }, ...chips)];
+}
+
+function findingsOf(trend: Trend): HTMLElement[] {
+  const unjudged = unjudgedText(trend);
+  if (unjudged === undefined) return [shiftsOf(trend)];
+  const hasNoShift = trend.shifts.length === 0 && trend.lines.length >= MIN_TREND_LINES;
+  return [...(hasNoShift ? [] : [shiftsOf(trend)]), el("p", {}, unjudged)];
 }
 
 function shiftsOf(trend: Trend): HTMLElement {
@@ -97,9 +106,10 @@ function optionsOf(trend: Trend, tip: HTMLElement): Omit<uPlot.Options, "width" 
     // Hide the legend, because the tooltip already shows the values.
     legend: { show: false },
     axes: [
-      axis("measurement", {
+      axis("revision", {
+        space: REVISION_LABEL_WIDTH,
         incrs: [1, 2, 5, 10, 20, 50, 100, 200, 500],
-        values: (_, ticks) => ticks.map(tick => String(tick + 1)),
+        values: (_, ticks) => ticks.map(tick => lines[tick]?.revision.slice(0, 7) ?? ""),
       }),
       axis("time relative to the anchor", { size: 60 }),
     ],
