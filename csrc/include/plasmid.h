@@ -1074,6 +1074,7 @@ typedef struct plasmid_object_row {
 	uint32_t mine;                    /* bits of enum plasmid_mine */
 	uint8_t name[PLASMID_NAME_BYTES]; /* 80: the object's name, if it has one */
 	uint32_t creator_namespace;       /* 592: the pid namespace of `creator` */
+	uint32_t name_order;              /* 596: rises with each named put under the lock, and wraps; 0 without a name */
 } plasmid_object_row;
 
 /* How this process relates to an object, and how the object is pinned. */

@@ -72,6 +72,7 @@ class ObjectRow(ctypes.Structure):
         ),
         ("name", ctypes.c_uint8 * 512),
         ("creator_namespace", c_uint32),
+        ("name_order", c_uint32),
     ]
 
 

@@ -18,6 +18,20 @@ test("a chain has the causes, and indents aggregated errors with theirs", () => 
   ]);
 });
 
+test("each error has its code and other properties, however long its message or a property is", () => {
+  const inner = Object.defineProperty(new Error("inner"), "code", { value: "EINNER" });
+  const outer = Object.assign(new Error("outer"), { status: 503, code: "EOUTER", cause: inner });
+  expect(titlesOf(outer).map(line => line.replaceAll("'", '"'))).toEqual([
+    "Error: outer",
+    '  code: "EOUTER"',
+    "  status: 503",
+    "Caused by: Error: inner",
+    '  code: "EINNER"',
+  ]);
+  const large = Object.assign(new Error("x".repeat(9000)), { body: "y".repeat(9000), code: "ELARGE" });
+  expect(errorChainText(large, 2048)).toMatch(/error-chain.spec.ts.*ELARGE/s);
+});
+
 test("a chain has both errors of a failed disposal", () => {
   const error = new SuppressedError(new Error("close"), new Error("work"), "both");
   expect(titlesOf(error).slice(1)).toEqual(["While disposing: Error: close", "Suppressed: Error: work"]);

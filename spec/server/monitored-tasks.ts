@@ -30,7 +30,8 @@ export const RawWriter = actor(
 
 function throwChain(): never {
   const refused = new TypeError("<b>refused</b>", { cause: { code: "ECONNREFUSED" } });
-  throw new Error("no upload", { cause: new AggregateError([refused, new RangeError("too slow")], "no mirror") });
+  const cause = new AggregateError([refused, new RangeError("too slow")], "no mirror");
+  throw Object.assign(new Error("no upload", { cause }), { code: "EUPLOAD", status: 503 });
 }
 
 export const upload = task(import.meta, "upload", throwChain);
@@ -59,4 +60,4 @@ export const Uploader = actor(
 
 /** Matches the text of the errors that `upload` and `Uploader` throw. */
 export const CHAIN =
-  /no upload.*Caused by: AggregateError: no mirror.*1 of 2: TypeError: <b>refused<\/b>.*ECONNREFUSED.*2 of 2: RangeError: too slow/s;
+  /no upload.*code: .EUPLOAD.*status: 503.*Caused by: AggregateError: no mirror.*1 of 2: TypeError: <b>refused<\/b>.*ECONNREFUSED.*2 of 2: RangeError: too slow/s;

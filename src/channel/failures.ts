@@ -1,6 +1,7 @@
 import { isCount } from "../base/arguments.ts";
 import { attempt } from "../base/attempt.ts";
 import { StoreError } from "../base/errors.ts";
+import { errorChainText, truncateMiddle } from "../base/text/error-chain.ts";
 import { CHANNEL_FAILURE_ROWS } from "../native/layout.ts";
 import { withBriefLockWaits } from "../native/lock-waits.ts";
 import type { ObjectRef } from "../object/ref.ts";
@@ -19,7 +20,7 @@ export interface Failure {
   attempts: number;
   /** The last error, like `"TypeError: no address"`. Undefined if there was none, or the store had no space for it. */
   error: string | undefined;
-  /** That error's stack trace, if it had one. */
+  /** If it was an `Error`, its stack trace and properties, followed by those of its causes. */
   stack: string | undefined;
   /** When it failed. Undefined if the store had no space for that. */
   at: Date | undefined;
@@ -27,7 +28,7 @@ export interface Failure {
 
 /** Longer strings are truncated. Even if JSON escapes every character, a failure stays below 64 KiB. */
 const MAX_ERROR_LENGTH = 2000;
-const MAX_STACK_LENGTH = 2000;
+const MAX_STACK_LENGTH = 8000;
 
 /** Encodes a failure as JSON. `error` is the thrown value, and `at` is in Unix milliseconds. */
 export function encodeFailure(source: string, attempts: number, error?: unknown, at?: number): Uint8Array {
@@ -39,7 +40,8 @@ function describe(error: unknown): { error?: string; stack?: string | undefined 
   try {
     const text =
       error instanceof Error || typeof error === "string" ? String(error) : inspect(error, { compact: true });
-    const stack = error instanceof Error ? error.stack?.slice(0, MAX_STACK_LENGTH) : undefined;
+    const stack =
+      error instanceof Error ? truncateMiddle(errorChainText(error, MAX_ERROR_LENGTH), MAX_STACK_LENGTH) : undefined;
     return { error: text.slice(0, MAX_ERROR_LENGTH), stack };
   } catch {
     return { error: "an error that cannot be converted to a string" };

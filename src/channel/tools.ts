@@ -3,7 +3,8 @@
 import { PlasmidError } from "../base/errors.ts";
 import { QueuedRow } from "../native/layout.ts";
 import type { EncodedValue } from "../object/item.ts";
-import { inspectorOf, structuresOf } from "../store/access.ts";
+import type { ObjectRef } from "../object/ref.ts";
+import { structuresOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { ChannelCalls } from "./calls.ts";
 import { Channel } from "./channel.ts";
@@ -36,19 +37,18 @@ export function channelReport(store: Store, name: string): ChannelReport {
 
 /**
  * Like `Channel.peek`, but each value is the result of `convert`, and a message is held only while that runs. The value
- * is undefined for a message on disk that is larger than `maxRestoredBytes`.
+ * is undefined for a message that `staysOnDisk`.
  */
 export async function convertMessages<T>(
   store: Store,
   name: string,
-  { maxRestoredBytes = Infinity, ...options }: PeekOptions & { maxRestoredBytes?: number },
+  { staysOnDisk, ...options }: PeekOptions & { staysOnDisk?: (ref: ObjectRef) => boolean },
   convert: (message: EncodedValue) => Promise<T>,
 ): Promise<MessageInfo<T | undefined>[]> {
   using calls = findChannel(store, name);
   return await peek(store, calls, options, async message => {
     const ref = message.refIn(store);
-    const isLarge = message.wide(QueuedRow.bytes) > maxRestoredBytes;
-    if (isLarge && inspectorOf(store).objectInfo(ref)?.state === "spilled") return undefined;
+    if (staysOnDisk?.(ref)) return undefined;
     const lease = store.lease(ref);
     try {
       return await convert(valueIn(store, message, lease.value) as EncodedValue);

@@ -149,6 +149,7 @@ export const ObjectRow = {
   mine: 76,
   name: 80,
   creatorNamespace: 592,
+  nameOrder: 596,
   size: 600,
 } as const;
 

@@ -24,6 +24,12 @@ export class LongText {
   }
 }
 
+/** Returns at most the first `bytes` of a message that is one long string. */
+export function startOfString(message: Uint8Array, bytes: number): string | undefined {
+  if (message[0] !== STR_32) return undefined;
+  return new TextDecoder().decode(message.subarray(HEAD_BYTES, HEAD_BYTES + bytes), { stream: true });
+}
+
 /** Placeholder for a value that would take the server too long to decode. */
 export const LONG_MESSAGE: object = Object.freeze({});
 

@@ -134,6 +134,7 @@ void pm_describe(const pm_client *client, uint32_t slot, plasmid_object_row *row
 	row->bytes = entry->bytes;
 	row->extent = entry->node != 0 ? pm_to_bytes(client, client->nodes[pm_own_node(client, slot, entry->node)].size) : 0;
 	row->made_ms = (uint64_t)entry->made_s * 1000u;
+	row->name_order = (uint32_t)entry->name_order;
 	row->pins = pm_pins_of(client, slot);
 	row->contained = entry->contained;
 	row->references = entry->references;

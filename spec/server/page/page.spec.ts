@@ -177,12 +177,79 @@ describe("a preview", () => {
     expect((globalThis as { ran?: number }).ran).toBe(0);
   });
 
+  test("restores nothing unless asked, and then has the new state", async () => {
+    using folder = temporaryFolder("preview");
+    await using server = await TestServer.start({ spill: [join(folder.path, "spill")] });
+    using store = Store.open("main", { directory: server.directory });
+    using notes = Channel.open(store, "notes");
+    store.put("x".repeat(500_000), { name: "text" });
+    await notes.send("y".repeat(500_000));
+    const states = () =>
+      store
+        .objects()
+        .filter(({ bytes, structure }) => bytes > 500_000 && !structure)
+        .toArray();
+    const get = async (path: string) => await (await server.fetch(`/v1/stores/main/${path}`)).json();
+    for (const { ref } of states())
+      await server.fetch(`/v1/stores/main/objects/evict?name=${encodeURIComponent(ref)}`, { method: "POST" });
+    expect(await get("preview?name=text")).toMatchObject({ object: { state: "spilled" }, value: { kind: "on-disk" } });
+    expect(await get("channels/notes")).toMatchObject({ messages: [{ value: { kind: "on-disk" } }] });
+    expect(states()).toMatchObject([{ state: "spilled" }, { state: "spilled" }]);
+    store.put("z".repeat(50_000), { name: "small" });
+    await server.fetch("/v1/stores/main/objects/small/evict", { method: "POST" });
+    expect(await get("preview?name=small")).toMatchObject({ object: { state: "spilled" }, value: { kind: "tree" } });
+    expect(store.stats().spilled).toBe(3);
+    expect(await get("preview?name=text&restore")).toMatchObject({
+      object: { state: "sealed" },
+      value: { kind: "tree" },
+    });
+    expect(await get("channels/notes?restore")).toMatchObject({ messages: [{ value: { kind: "tree" } }] });
+  });
+
+  test("of a large value has a command that prints it, and the beginning of a string", async () => {
+    await using server = await TestServer.start();
+    using store = Store.open("main", { directory: server.directory });
+    using notes = Channel.open(store, "notes");
+    const list = Array.from({ length: 2000 }, (_, i) => `${i}`.padEnd(600));
+    store.put(list, { name: "Ann's list" });
+    store.put(`start${"x".repeat(2 ** 21)}`, { name: "text" });
+    for (const message of ["small", list]) await notes.send(message);
+    expect((await preview(server, "text")).value.text).toStartWith("startxxx");
+    const { messages } = (await (await server.fetch("/v1/stores/main/channels/notes")).json()) as {
+      messages: { value: { command: string } }[];
+    };
+    const run = async (command: string) => {
+      const script = `plasmid() { "$0" "${join(root, "src/cli/plasmid.js")}" "$@"; }; ${command}`;
+      return await new Response(Bun.spawn(["sh", "-c", script, process.execPath]).stdout).json();
+    };
+    expect(await run((await preview(server, "Ann's list")).value.command)).toEqual(list);
+    expect(await run(messages[1]!.value.command)).toMatchObject({ value: list });
+  }, 60_000);
+
   test("of a missing object is refused", async () => {
     await using server = await TestServer.start();
     expect((await preview(server, "nothing")).status).toBe(404);
     expect((await preview(server, `plasmid:${"0".repeat(32)}@3`)).status).toBeGreaterThanOrEqual(404);
     expect((await preview(server, "")).status).toBe(400);
   });
+});
+
+test("a listing finds a ref, and has the newest first also within a second and in reused slots", async () => {
+  await using server = await TestServer.start();
+  using store = Store.open("main", { directory: server.directory });
+  const list = async (query: string) =>
+    (await (await server.fetch(`/v1/stores/main/objects?${query}`)).json()) as {
+      objects: { name?: string; ref: string }[];
+      cursor: string;
+    };
+  const names = [..."abcdefgh"];
+  for (const name of [...names, ...names]) store.put(name, { name, replace: true })[Symbol.dispose]();
+  const first = await list("sort=createdAt&limit=3&internal=false");
+  const rest = await list(`sort=createdAt&internal=false&cursor=${first.cursor}`);
+  expect([...first.objects, ...rest.objects].map(({ name }) => name)).toEqual(names.toReversed());
+  using ref = store.put("unnamed");
+  for (const text of [` ${ref} `, ref.export()])
+    expect((await list(`prefix=${encodeURIComponent(text)}`)).objects).toMatchObject([{ ref: String(ref) }]);
 });
 
 test("the heap map contains the bytes of all objects", async () => {
@@ -434,6 +501,13 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     const texts = await page.locator(".timeline > text").allTextContents();
     expect(texts).toContainEqual(expect.stringMatching(/^pid \d+$/));
     expect(texts.filter(text => /^\d\d:\d\d:\d\d/.test(text)).length).toBeGreaterThan(1);
+    for (let width = 320; width <= 520; width += 10) {
+      await page.setViewportSize({ width, height: 800 });
+      const edges = (await page.evaluate(`dispatchEvent(new Event("resize")), [...document.querySelectorAll(".tick")]
+        .map(tick => tick.getBoundingClientRect()).flatMap(({ left, right }) => [left, right])`)) as number[];
+      expect(edges).toEqual(edges.toSorted((a, b) => a - b));
+    }
+    await page.setViewportSize({ width: 1100, height: 860 });
     await page.locator(".bar.failed text", { hasText: "chatty" }).click();
     await page.locator("pre", { hasText: "monitored-tasks.ts" }).waitFor();
     await page.locator("pre .failure", { hasText: "<img src=x onerror=alert(1)>" }).waitFor();
@@ -482,6 +556,30 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     await page.getByRole("link", { name: "<b>app:leak/" }).click();
     await page.getByText("20 objects", { exact: true }).waitFor();
     expect(faults).toEqual([]);
+  }, 60_000);
+
+  test("leaves an evicted object on disk until it is loaded, and promises to spill only if it can", async () => {
+    await using spilling = await TestServer.start({
+      listen: "127.0.0.1:0",
+      "token-file": join(folder.path, "tokens"),
+      spill: [join(folder.path, "own-spill")],
+    });
+    await using plain = await startOwn();
+    for (const served of [spilling, plain]) {
+      using store = Store.open("main", { directory: served.directory });
+      store.put("x".repeat(500_000), { name: "text" });
+      await using opened = await open({}, WRITE, "#/main/object?name=text", served.addresses[1]);
+      const { page, faults } = opened;
+      await page.getByRole("button", { name: "Evict…" }).click();
+      await page.getByText(served === plain ? "has no spill directory" : "will be spilled to disk").waitFor();
+      if (served === plain) break;
+      await page.getByRole("button", { name: "Evict", exact: true }).click();
+      await page.locator("dd", { hasText: "spilled" }).waitFor();
+      expect(store.stats().spilled).toBe(1);
+      await page.getByRole("button", { name: "Load from disk" }).click();
+      await page.locator("dd", { hasText: "sealed" }).waitFor();
+      expect(faults).toEqual([]);
+    }
   }, 60_000);
 
   test("sorts by the sizes that it shows, and lists internal objects only on request", async () => {
@@ -575,7 +673,7 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     await failEmails(
       store,
       Array.from({ length: 21 }, (_, i) => `<b>${i}</b>`),
-      new Error("<i>bad</i>"),
+      Object.assign(new Error("<i>bad</i>", { cause: new Error("no route") }), { code: "EMAIL" }),
     );
     await using opened = await open({}, READ, "#/main/channels", served.addresses[1]);
     const { page, faults } = opened;
@@ -586,6 +684,8 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     await page.getByRole("row", { name: "21 dead letters" }).getByRole("link").click();
     await page.getByRole("button", { name: "Next" }).click();
     await page.locator("tr", { hasText: /emails, 1 attempt.*Error: <i>bad<\/i>.*<b>20<\/b>/s }).waitFor();
+    await page.locator("summary", { hasText: "<i>bad</i>" }).click();
+    await page.locator("pre", { hasText: /code: .EMAIL.*Caused by: Error: no route/s }).waitFor();
     await confirm("Requeue");
     await page.getByText("this token only permits reading").waitFor();
     await page.evaluate(`sessionStorage.setItem("plasmid-token", "${WRITE}")`);

@@ -13,3 +13,8 @@ export function printable(text: string): string {
 export function printableLines(text: string): string {
   return text.replace(CONTROLS, escaped);
 }
+
+/** Quotes a word for the shell, if necessary. */
+export function shellWord(word: string): string {
+  return /^[\w./:@%+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}

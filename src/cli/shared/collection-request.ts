@@ -1,5 +1,6 @@
 /** The options with which `plasmid put` builds a collection. */
 import { basename } from "node:path";
+import { shellWord } from "../../base/text/printable.ts";
 import { encodingNamed } from "../../base/text/text-file.ts";
 import type { OwnFormat } from "../../formats/file-formats.ts";
 import { type CollectionRequest, pathOf, requestProblem } from "../../formats/read-collection.ts";
@@ -67,7 +68,7 @@ export function collectionRequestOf(
   if (kind === "text" || kind === "npy" || kind === "encoded")
     throw new UsageError(`--key and --as read records, so they cannot be combined with ${optionOf(kind)}`);
   if (keys.length > 1)
-    throw new UsageError(`--key names one field: for a nested one, use --key ${quoted(keys.join("."))}`);
+    throw new UsageError(`--key names one field: for a nested one, use --key ${shellWord(keys.join("."))}`);
   const request: CollectionRequest = {
     as: flags.as ?? (isArray ? "list" : "map"),
     isArray,
@@ -88,7 +89,7 @@ export function collectionRequestOf(
     sorted,
     format: kind ?? (/\.(?:jsonl|ndjson|jsonlines)(?:\.gz)?$/i.test(file) ? "jsonLines" : undefined),
     source: inputName(file),
-    option: (name, value) => (value === undefined ? `--${name}` : `--${name} ${quoted(value)}`),
+    option: (name, value) => (value === undefined ? `--${name}` : `--${name} ${shellWord(value)}`),
     howToRead: format =>
       format === "jsonLines" || format === "csv"
         ? `add ${optionOf(format)}`
@@ -96,7 +97,7 @@ export function collectionRequestOf(
     howToConvert(command) {
       const [input, output] = file === "-" ? ["FILE", "OUT.arrow"] : [file, `${basename(file)}.arrow`].map(quotedFile);
       const convert = command.replace(/ FILE\b(.*) OUT\.\w+$/, (_, between) => ` ${input}${between} ${output}`);
-      const put = ["plasmid put", quoted(name), output, ...repeatedFlags({ ...flags, key })].join(" ");
+      const put = ["plasmid put", shellWord(name), output, ...repeatedFlags({ ...flags, key })].join(" ");
       return `${file === "-" ? "Save it as FILE, convert" : "Convert"} it and put the result: ${convert} && ${put}`;
     },
   };
@@ -109,7 +110,7 @@ function repeatedFlags(flags: Record<string, unknown>): string[] {
   return REPEATED.filter(name => flags[name] !== undefined).map(name => {
     const flag = `--${kebab(name)}`;
     if (flags[name] === false) return `--no-${flag.slice(2)}`;
-    return flags[name] === true ? flag : `${flag} ${quoted(String(flags[name]))}`;
+    return flags[name] === true ? flag : `${flag} ${shellWord(String(flags[name]))}`;
   });
 }
 
@@ -118,10 +119,5 @@ function kebab(name: string): string {
 }
 
 function quotedFile(file: string): string {
-  return quoted(file.startsWith("-") ? `./${file}` : file);
-}
-
-/** Quotes a word for the shell, if necessary. */
-function quoted(word: string): string {
-  return /^[\w./:@%+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+  return shellWord(file.startsWith("-") ? `./${file}` : file);
 }

@@ -4,7 +4,7 @@ import { attempt } from "../../base/attempt.ts";
 import { parseEntryName } from "../../cache/names.ts";
 import { ScanFlag } from "../../native/code.ts";
 import { ObjectRow } from "../../native/layout.ts";
-import { isRefText } from "../../object/ref.ts";
+import { isRefText, ObjectRef } from "../../object/ref.ts";
 import { inspectorOf } from "../../store/access.ts";
 import { isInternal } from "../../store/admin/internal-objects.ts";
 import { type ObjectInfo, type ObjectRows, patternsOf, type Scan } from "../../store/admin/object-info.ts";
@@ -30,7 +30,7 @@ const KEYS = {
 } as const;
 
 type SortKey = keyof typeof KEYS;
-type Position = [key: string | number, slot: number];
+type Position = [key: string | number, order: number, slot: number];
 
 /** Which objects to list, and how to describe each. */
 interface Selection {
@@ -64,9 +64,15 @@ export async function listObjects(store: Store, query: URLSearchParams, signal?:
   // Only for pinned objects: finding the parts touches the object, and a listing must not affect eviction order.
   const partBytesOf = (info: ObjectInfo) =>
     info.name !== undefined && info.pins > 0 ? inspectorOf(store).partBytesOf(info) : 0;
+  const ref = isRefText(prefix.trim()) ? ObjectRef.parse(prefix.trim()) : undefined;
   const selection: Selection = {
-    scan: { patterns: patternsOf(prefix) },
+    scan: { patterns: ref ? [] : patternsOf(prefix) },
     matches(rows, row) {
+      // Compare the id, because a ref from another node has another slot.
+      if (ref)
+        return [ref.a, ref.b, ref.c, ref.d].every(
+          (word, i) => rows.word(row, ObjectRow.ref + 4 + 4 * i) === word >>> 0,
+        );
       if (prefix === "" && hasInternal) return true;
       const names = rows.names(row);
       return (names.name ?? "").startsWith(prefix) && (hasInternal || !isInternal(names));
@@ -159,14 +165,17 @@ function* listSorted(
       if (!matches(rows, row)) continue;
       const key = KEYS[sort](rows, row, selection);
       const slot = rows.word(row, ObjectRow.ref);
-      if (after !== undefined && compare(key, slot, after) <= 0) continue;
+      // Creation times are whole seconds. Objects without a name have no order, but unused slots are taken upwards.
+      const position: Position =
+        sort === "createdAt" ? [key, -rows.word(row, ObjectRow.nameOrder), -slot] : [key, 0, slot];
+      if (after !== undefined && compare(position, after) <= 0) continue;
       if (entries.length === limit) {
         more = true;
-        if (compare(key, slot, entries[limit - 1]!.position) > 0) continue;
+        if (compare(position, entries[limit - 1]!.position) > 0) continue;
         entries.pop();
       }
-      const at = partitionPoint(entries.length, i => compare(key, slot, entries[i]!.position) <= 0);
-      entries.splice(at, 0, { position: [key, slot], json: JSON.stringify(describe(rows.info(row))) });
+      const at = partitionPoint(entries.length, i => compare(position, entries[i]!.position) <= 0);
+      entries.splice(at, 0, { position, json: JSON.stringify(describe(rows.info(row))) });
     }
     yield;
   }
@@ -174,15 +183,15 @@ function* listSorted(
   return { objects: entries.map(({ json }) => json), cursor };
 }
 
-function compare(key: Position[0], slot: number, other: Position): number {
-  if (key !== other[0]) return key < other[0] ? -1 : 1;
-  return slot - other[1];
+function compare(a: Position, b: Position): number {
+  if (a[0] !== b[0]) return a[0] < b[0] ? -1 : 1;
+  return a[1] - b[1] || a[2] - b[2];
 }
 
 function parseCursor(cursor: string, sort: string): Position {
   const parse = (): [string, ...Position] => [...JSON.parse(Buffer.from(cursor, "base64url").toString())] as never;
-  const [ownSort, key, slot] = attempt(parse) ?? [];
-  if (ownSort === sort && typeof slot === "number") return [key!, slot];
+  const [ownSort, key, order, slot] = attempt(parse) ?? [];
+  if (ownSort === sort && typeof order === "number" && typeof slot === "number") return [key!, order, slot];
   throw invalidCursor();
 }
 

@@ -3,7 +3,7 @@ import { unpackEntry } from "../../cache/entry.ts";
 import { DecodeError, decode } from "../../codec/index.ts";
 import { treeLines } from "../../codec/inspect/print-tree.ts";
 import { readTree } from "../../codec/inspect/tree.ts";
-import { type PartMessages, referenceTable } from "../../copy/stored-parts.ts";
+import { type PartMessages, partRefsOf, referenceTable, withParts } from "../../copy/stored-parts.ts";
 import { isTable } from "../../formats/arrow.ts";
 import { type Group, rowsOf } from "../../formats/cells.ts";
 import { isCollection } from "../../formats/collections.ts";
@@ -11,10 +11,13 @@ import { isNumeric } from "../../formats/data-formats.ts";
 import { entryAt } from "../../formats/entry.ts";
 import { cellText, elementAt, primitiveText } from "../../formats/value-text.ts";
 import type { EncodedValue } from "../../object/item.ts";
-import { bufferBytes, LONG_MESSAGE } from "../../object/long-text.ts";
+import { bufferBytes, LONG_MESSAGE, startOfString } from "../../object/long-text.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import { attachmentOf, inspectorOf } from "../../store/access.ts";
+import type { Store } from "../../store/store.ts";
 import { Tensor } from "../../tensor/index.ts";
 import { withLongTables } from "./long-tables.ts";
-import { MAX_TEXT_LENGTH, treeOf, truncate } from "./tree.ts";
+import { MAX_ROOT_TEXT_LENGTH, MAX_TEXT_LENGTH, treeOf, truncate } from "./tree.ts";
 import type { Histogram, Preview } from "./types.ts";
 
 /** Maximum encoded size of a previewed value, excluding its buffers. Decoding more would block the event loop. */
@@ -22,15 +25,38 @@ const MAX_BYTES = 2 ** 20;
 const MAX_ELEMENTS = 200_000;
 const MAX_LINES = 300;
 
-/** A preview loads a larger spilled object from disk only on request. */
-export const MAX_RESTORED_BYTES = 2 ** 20;
-
 interface PreviewOptions {
   /** Selects one entry of the value. */
   keys?: readonly string[];
   maxNodes?: number;
   /** Whether the object is in a cache's store, which wraps each value with its timestamps. */
   isInCache?: boolean;
+}
+
+/** Reading more of a spilled object would block the event loop. */
+const MAX_SPILLED_BYTES = 2 ** 18;
+
+/** Whether to leave an object unread. */
+export type StaysOnDisk = (ref: ObjectRef) => boolean;
+
+/** Unless `restores`, makes `store` read small spilled objects in place, because restoring them may evict others. */
+export function limitDiskReads(store: Store, restores: boolean): StaysOnDisk {
+  attachmentOf(store).spilled.readsFromDisk = !restores;
+  return ref => {
+    const info = inspectorOf(store).objectInfo(ref);
+    return !restores && info?.state === "spilled" && info.bytes > MAX_SPILLED_BYTES;
+  };
+}
+
+/** Previews a message with its parts. */
+export async function previewIn(
+  store: Store,
+  message: EncodedValue,
+  staysOnDisk: StaysOnDisk,
+  options: PreviewOptions,
+): Promise<Preview> {
+  if (partRefsOf(message).values().some(staysOnDisk)) return { kind: "on-disk" };
+  return await withParts(store, message, parts => previewOf(message, parts, options));
 }
 
 /**
@@ -43,7 +69,8 @@ export function previewOf(
   parts: PartMessages = new Map(),
   { keys = [], maxNodes, isInCache }: PreviewOptions = {},
 ): Preview {
-  if (inband.length > MAX_BYTES) return { kind: "too-large", bytes: inband.length };
+  if (inband.length > MAX_BYTES)
+    return { kind: "too-large", bytes: inband.length, text: startOfString(inband, MAX_ROOT_TEXT_LENGTH) };
   const options = { unknown: "keep", maxElements: MAX_ELEMENTS } as const;
   try {
     const table = referenceTable(references, parts, part =>

@@ -19,7 +19,7 @@ import type { PreviewNode } from "./types.ts";
 const MAX_CHILDREN = 100;
 /** Default for the maximum nodes in the whole tree. */
 const MAX_NODES = 2000;
-const MAX_ROOT_TEXT_LENGTH = 10_000;
+export const MAX_ROOT_TEXT_LENGTH = 10_000;
 /** Maximum bytes decoded from the entries of all collections in the tree. More would block the event loop. */
 const MAX_DECODED_BYTES = 2 ** 21;
 

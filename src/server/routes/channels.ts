@@ -1,11 +1,11 @@
 import { MESSAGE_STATES } from "../../channel/peek.ts";
 import { channelReport, convertMessages, openExistingChannel } from "../../channel/tools.ts";
-import { withParts } from "../../copy/stored-parts.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
 import { badRequest } from "../http/http-error.ts";
-import { wholeNumber } from "../http/query.ts";
+import { flag, wholeNumber } from "../http/query.ts";
 import { sendJson } from "../http/send.ts";
-import { MAX_RESTORED_BYTES, previewOf } from "../preview/preview.ts";
+import { withCommand } from "../preview/command.ts";
+import { limitDiskReads, previewIn } from "../preview/preview.ts";
 import { openOwn, sendListing, sendReport, storeOf } from "./call.ts";
 
 const PATH = "/v1/stores/{store}/channels";
@@ -32,6 +32,11 @@ export const CHANNEL_ROUTES: readonly ServerRoute[] = [
       { name: "state", about: `only messages in this state: ${MESSAGE_STATES.join(", ")}` },
       { name: "limit", about: `number of messages, at most ${MAX_LIMIT} (default ${DEFAULT_LIMIT})`, type: "integer" },
       { name: "offset", about: "number of messages to skip", type: "integer" },
+      {
+        name: "restore",
+        about: "load spilled messages into the store; otherwise those of over 256 KiB have no preview",
+        type: "boolean",
+      },
     ],
     answers: { 200: "the channel, and its messages; a dead letter has a `failure`", 404: MISSING },
     handle: call => sendReport(call, () => describe(call)),
@@ -67,11 +72,24 @@ async function describe(call: ServerCall): Promise<object> {
   const offset = wholeNumber(query, "offset", 0, Number.MAX_SAFE_INTEGER, 0);
   using store = openOwn(call);
   const channel = channelReport(store, path.name!);
-  const options = { state, limit, offset, maxRestoredBytes: MAX_RESTORED_BYTES };
-  const messages = await convertMessages(store, channel.name, options, message =>
-    withParts(store, message, parts => previewOf(message, parts, { maxNodes: MAX_NODES_PER_MESSAGE })),
+  const staysOnDisk = limitDiskReads(store, flag(query, "restore"));
+  const messages = await convertMessages(store, channel.name, { state, limit, offset, staysOnDisk }, message =>
+    previewIn(store, message, staysOnDisk, { maxNodes: MAX_NODES_PER_MESSAGE }),
   );
-  return { channel, messages: messages.map(message => ({ ...message, value: message.value ?? { kind: "on-disk" } })) };
+  const words = [
+    "channels",
+    store.name,
+    channel.name,
+    ...(state ? ["--state", state] : []),
+    "--limit",
+    "1",
+    "--offset",
+  ];
+  const shown = messages.map(({ value = { kind: "on-disk" }, ...message }, i) => ({
+    ...message,
+    value: withCommand(value, [...words, String(offset + i)], call.context.settings.directory),
+  }));
+  return { channel, messages: shown };
 }
 
 async function requeue(call: ServerCall): Promise<void> {

@@ -3,11 +3,10 @@ import { processId } from "../../base/system/process-id.ts";
 import { cacheNameOf } from "../../cache/entries.ts";
 import { parseEntryName } from "../../cache/names.ts";
 import { channelReport } from "../../channel/tools.ts";
-import { partRefsOf, withParts } from "../../copy/stored-parts.ts";
+import { partRefsOf } from "../../copy/stored-parts.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { isRefText, ObjectRef } from "../../object/ref.ts";
 import { inspectorOf, structuresOf } from "../../store/access.ts";
-import type { ObjectInfo } from "../../store/admin/object-info.ts";
 import { siteSteps } from "../../store/admin/site-file.ts";
 import type { Store } from "../../store/store.ts";
 import { StructureKind, type StructureName } from "../../store/structure-name.ts";
@@ -16,7 +15,8 @@ import type { ServerCall, ServerRoute } from "../context.ts";
 import { badRequest, notFound } from "../http/http-error.ts";
 import { evaluatePreconditions } from "../http/preconditions.ts";
 import { flag } from "../http/query.ts";
-import { MAX_RESTORED_BYTES, previewOf } from "../preview/preview.ts";
+import { withCommand } from "../preview/command.ts";
+import { limitDiskReads, previewIn } from "../preview/preview.ts";
 import type { Preview } from "../preview/types.ts";
 import { openOwn, sendReport, storeOf } from "./call.ts";
 import { objectValidators } from "./object-tags.ts";
@@ -42,7 +42,7 @@ export const PREVIEW_ROUTE: ServerRoute = {
     { name: "entry", about: "preview only this entry, as in a GET of the object; repeat it for nested entries" },
     {
       name: "restore",
-      about: "also read a value of over 1 MiB from disk, which uses store memory",
+      about: "load a spilled value into the store; otherwise one of over 256 KiB has no preview",
       type: "boolean",
     },
   ],
@@ -73,10 +73,9 @@ async function describe(call: ServerCall): Promise<object> {
     using own = openOwn(call);
     return { object, holders, contains: [], containedIn, value: previewStructure(own, object.structure) };
   }
-  const staysOnDisk = (info: ObjectInfo | undefined) =>
-    info?.state === "spilled" && info.bytes > MAX_RESTORED_BYTES && !flag(query, "restore");
-  if (staysOnDisk(object)) return { object, holders, contains: [], containedIn, value: { kind: "on-disk" } };
   using messages = openOwn(call);
+  const staysOnDisk = limitDiskReads(messages, flag(query, "restore"));
+  if (staysOnDisk(ref)) return { object, holders, contains: [], containedIn, value: { kind: "on-disk" } };
   const lease = messages.lease(ref);
   try {
     const message = lease.value as EncodedValue;
@@ -84,13 +83,14 @@ async function describe(call: ServerCall): Promise<object> {
     const infos = Array.from(partRefsOf(message).values(), part => inspectorOf(store).objectInfo(part));
     const partBytes = infos.reduce((sum, info) => sum + (info?.bytes ?? 0), 0);
     const isInCache = cacheNameOf(store.name) !== undefined;
-    const value = infos.some(staysOnDisk)
-      ? { kind: "on-disk" }
-      : await withParts(messages, message, parts =>
-          previewOf(message, parts, { keys: query.getAll("entry"), isInCache }),
-        );
+    const preview = await previewIn(messages, message, staysOnDisk, { keys: query.getAll("entry"), isInCache });
+    const target = object.name === undefined || object.name.startsWith("-") ? object.ref : object.name;
+    const value = withCommand(preview, ["get", target, "--store", store.name], call.context.settings.directory);
     const entry = isInCache ? parseEntryName(object.name ?? "") : undefined;
-    return { object: { ...object, partBytes: partBytes || undefined, entry }, holders, contains, containedIn, value };
+    // Reading may have restored the object.
+    const { state, extent } = inspectorOf(store).objectInfo(ref) ?? object;
+    const current = { ...object, state, extent, partBytes: partBytes || undefined, entry };
+    return { object: current, holders, contains, containedIn, value };
   } finally {
     lease.finish();
   }

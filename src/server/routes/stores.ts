@@ -100,7 +100,7 @@ export const STORE_ROUTES: readonly ServerRoute[] = [
     path: "/v1/stores/{store}/counters",
     about: "Lists the store's counters, a page at a time. Their values are decimal strings.",
     access: "read",
-    query: [{ name: "prefix", about: "only names with this prefix" }, ...PAGING],
+    query: [{ name: "prefix", about: "only names with this prefix, or the object of this ref" }, ...PAGING],
     answers: { 200: "the counters, and the cursor of the next page" },
     handle: call => sendListing(call, { store: storeOf(call).name, list: String(call.query), of: "counters" }),
   },

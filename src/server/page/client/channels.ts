@@ -9,6 +9,8 @@ import { addressOf, type View, type ViewContext } from "./view.ts";
 const PAGE = 20;
 const STATES = { "": "all", ready: "ready", running: "running", delayed: "delayed" };
 
+const KINDS: Record<string, string> = { table: "table", "on-disk": "on disk", "too-large": "too large to show" };
+
 const linkTo = (store: string, name: string) => el("a", { href: addressOf(store, "channel", { name }) }, name);
 const lengthOf = ({ ready, delayed, running }: ChannelSummary) => ready + delayed + running;
 
@@ -43,7 +45,7 @@ function valueCell(store: string, { value }: ChannelMessage): HTMLElement {
   const elements = valueElements(store, value, 0);
   const collapsed = (title: string) => el("details", {}, el("summary", {}, title), ...elements);
   if (value.kind !== "tree")
-    return collapsed(value.kind === "array" ? value.type : value.kind === "table" ? "table" : "cannot be shown");
+    return collapsed(value.kind === "array" ? value.type : (KINDS[value.kind] ?? "cannot be shown"));
   const { text = "", parts } = value.root;
   const isLongText = parts === undefined && text.length > MAX_SUMMARY_LENGTH;
   return isLongText ? collapsed(`${text.slice(0, MAX_SUMMARY_LENGTH)}…`) : elements[0]!;
@@ -87,6 +89,7 @@ class MessageList {
   readonly #previous = button("Previous", () => void this.load(this.#offset - PAGE));
   readonly #next = button("Next", () => void this.load(this.#offset + PAGE));
   readonly #requeue = button("Requeue…", () => void this.#confirmRequeue());
+  readonly #restore = button("Load from disk", () => void this.load(this.#offset, true));
   readonly #list = el("div");
   #offset = 0;
   #loads = 0;
@@ -94,10 +97,11 @@ class MessageList {
   constructor(context: ViewContext, name: string) {
     this.#context = context;
     this.#name = name;
-    this.#requeue.hidden = true;
+    this.#requeue.hidden = this.#restore.hidden = true;
     const purge = button("Purge…", () => void this.#confirmPurge(), { class: "danger" });
     this.#actions.append(
       button("Refresh", () => void this.load(this.#offset)),
+      this.#restore,
       this.#requeue,
       purge,
     );
@@ -113,10 +117,15 @@ class MessageList {
     );
   }
 
-  async load(offset: number): Promise<void> {
+  async load(offset: number, restore = false): Promise<void> {
     const { store, signal } = this.#context;
     const state = this.#state.value as keyof typeof STATES;
-    const query = { limit: String(PAGE), offset: String(offset), ...(state !== "" && { state }) };
+    const query = {
+      limit: String(PAGE),
+      offset: String(offset),
+      ...(state !== "" && { state }),
+      ...(restore && { restore: "true" }),
+    };
     const load = ++this.#loads;
     try {
       const { channel, messages } = await get<ChannelDetails>(this.#path("", query), signal);
@@ -127,6 +136,7 @@ class MessageList {
       this.#offset = offset;
       this.#summary.replaceChildren(channelFacts(channel));
       this.#requeue.hidden = channel.deadLetters === 0;
+      this.#restore.hidden = !messages.some(({ value }) => value.kind === "on-disk");
       this.#previous.disabled = offset === 0;
       this.#next.disabled = offset + PAGE >= total;
       this.#paging.textContent =

@@ -25,10 +25,12 @@ export const object: View = {
 async function show(context: ViewContext, restore: boolean): Promise<void> {
   const { container, store, query, isNode, signal } = context;
   const name = query.get("name") ?? "";
-  const path = storePath(store, "preview", { name, ...(restore && { restore: "true" }) });
-  const [details, { processes }] = await Promise.all([
-    get<ObjectDetails>(path, signal),
+  const previewOf = (query: Record<string, string>) =>
+    get<ObjectDetails>(storePath(store, "preview", { ...query, ...(restore && { restore: "true" }) }), signal);
+  const [details, { processes }, { spillDirectories }] = await Promise.all([
+    previewOf({ name }),
     get<{ processes: Process[] }>(storePath(store, "processes"), signal),
+    get<{ spillDirectories: number }>(storePath(store, "stats"), signal),
   ]);
   const { object, holders, contains, containedIn, value } = details;
   const commands = new Map(processes.map(each => [processText(each), each.command ?? "unknown"]));
@@ -50,10 +52,11 @@ async function show(context: ViewContext, restore: boolean): Promise<void> {
       ...(object.site !== undefined && { "Call site": el("code", {}, object.site) }),
       Ref: el("code", {}, object.ref),
     }),
-    actions(context, object),
+    actions(context, object, spillDirectories > 0),
     el("h2", {}, object.entry?.isError ? "Cached error" : "Value"),
-    ...valueSection(context, object, value),
-    ...(value.kind === "on-disk" ? [more] : []),
+    // Use the ref, so that an entry is of the version that the page describes.
+    ...valueSection(context, value, entry => previewOf({ name: object.ref, entry })),
+    ...(value.kind === "on-disk" || (object.state === "spilled" && !restore) ? [more] : []),
     el("h2", {}, "Holders"),
     holders.length === 0
       ? el("p", {}, "None. The store can evict this object when it needs space.")
@@ -75,16 +78,18 @@ async function show(context: ViewContext, restore: boolean): Promise<void> {
 }
 
 /** Shows the value in a box of limited height, below a field that looks up one of its entries. */
-function valueSection({ store, query, signal }: ViewContext, { ref }: ObjectRow, whole: Preview): HTMLElement[] {
+function valueSection(
+  { store, query }: ViewContext,
+  whole: Preview,
+  getEntry: (key: string) => Promise<ObjectDetails>,
+): HTMLElement[] {
   const box = el("div", { class: "value", tabindex: "0", role: "region", "aria-label": "Value" });
   box.append(...valueElements(store, whole));
   if (whole.kind !== "tree" || !whole.hasKeys) return [box];
   const field = el("input", { type: "search", value: query.get("key") ?? "", autocomplete: "off" });
   const entryOf = async (key: string) => {
     try {
-      // Use the ref, so that the entry is of the version that the page describes.
-      const { value } = await get<ObjectDetails>(storePath(store, "preview", { name: ref, entry: key }), signal);
-      return valueElements(store, value);
+      return valueElements(store, (await getEntry(key)).value);
     } catch (error) {
       const isGone =
         error instanceof ApiError && error.code !== "ERR_PLASMID_NO_KEY" && [404, 410].includes(error.status);
@@ -121,7 +126,15 @@ function related(store: string, title: string, objects: readonly Related[], coun
   return [el("h2", {}, title), el("ul", { class: "refs" }, ...items)];
 }
 
-function actions(context: ViewContext, row: ObjectRow): HTMLElement {
+function evictionText(row: ObjectRow, canSpill: boolean): string {
+  if (reasonsOf(row) === "nothing")
+    return "The object is unreferenced, so it will be removed from the store permanently.";
+  if (!canSpill) return "The store has no spill directory, so it refuses to evict an object that is still held.";
+  if (row.leases > 0) return "A process has views of the object, so it stays in memory until they are released.";
+  return "The object will be spilled to disk. The next read waits until it is restored.";
+}
+
+function actions(context: ViewContext, row: ObjectRow, canSpill: boolean): HTMLElement {
   const { store, container } = context;
   const status = el("div", { role: "status" });
   const run = async (question: string, about: string, action: string, method: string, rest: string) => {
@@ -148,9 +161,7 @@ function actions(context: ViewContext, row: ObjectRow): HTMLElement {
   };
   const evict = async () => {
     const isHeld = reasonsOf(row) !== "nothing";
-    const about = isHeld
-      ? "The object will be spilled to disk. The next read waits until it is restored."
-      : "The object is unreferenced, so it will be removed from the store permanently.";
+    const about = evictionText(row, canSpill);
     if (!(await run(`Evict ${titleOf(row)}?`, about, "Evict", "POST", "objects/evict"))) return;
     if (isHeld) refresh();
     else showRemoved("was evicted");

@@ -89,7 +89,7 @@ export const objects: View = {
     internal.addEventListener("change", load);
     onTyped(search, load);
     const controls = searchFields(
-      labelled("Name begins with", search),
+      labelled("Name begins with, or ref is", search),
       labelled("Order", order),
       labelled("Show internal objects", internal),
       button("Refresh", load),

@@ -33,8 +33,9 @@ function rowOf({ command, isServer, waitsFor, ...held }: Process, pinned: Pinned
 }
 
 function departedRowOf(pinned: Pinned): string[] {
-  const process = pinned.pid === 0 ? "unknown" : processText(pinned);
-  return [process, "–", "–", "–", amount(pinned.count, pinned.bytes), "–", "–", "–", "has closed the store"];
+  const process = pinned.pid === 0 ? "earlier ones" : processText(pinned);
+  const note = pinned.pid === 0 ? "have closed the store" : "has closed the store";
+  return [process, "–", "–", "–", amount(pinned.count, pinned.bytes), "–", "–", "–", note];
 }
 
 /** Returns a row for each process, those that use the most memory first. */
@@ -58,7 +59,7 @@ export const processes: View = {
     const memory = new MemoryTables(store);
     const status = el("div");
     const about =
-      "What each process holds and waits for, and the garbage collections that Plasmid has forced in it. An object that several processes hold counts for each. A pinned object counts for its creator, which it outlives.";
+      'What each process holds and waits for, and the garbage collections that Plasmid has forced in it. An object that several processes hold counts for each. A pinned object counts for its creator, which it outlives. The store forgets the ID of an exited process when another takes its place; their objects count together as "earlier ones".';
     container.append(caption(about), status, list, memory.element);
     const load = async () => {
       const prefix = memory.prefix.value;

@@ -115,7 +115,9 @@ function detailsOf(details: TaskDetails): HTMLElement[] {
       Attempts: String(attempts),
     }),
     ...(error === null ? [] : [el("h2", {}, "Error"), el("pre", { class: "output failure" }, error.message)]),
-    ...(error?.stack ? [el("h2", {}, "Stack and causes"), el("pre", { class: "output" }, error.stack)] : []),
+    ...(error?.stack
+      ? [el("h2", {}, "Stack, properties and causes"), el("pre", { class: "output" }, error.stack)]
+      : []),
     el("h2", {}, "Log"),
     ...(isLogTruncated ? [caption("This is only the end. See the server's output for all.")] : []),
     log.length === 0

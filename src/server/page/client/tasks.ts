@@ -7,7 +7,7 @@ import { bytesText, countText, plural } from "./units.ts";
 import type { View } from "./view.ts";
 
 const POLL_MS = 1000;
-const ACTOR_COLUMNS = ["Class", "Name", "Node", "State", "Process", "Calls", "Restarts", "Note"];
+const ACTOR_COLUMNS = ["Class", "Name", "Node", "State", "Process", "Pending calls", "Restarts", "Note"];
 
 /** Downloads the recent tasks in the format of Chrome's trace viewer. */
 async function download(store: string, signal: AbortSignal): Promise<void> {

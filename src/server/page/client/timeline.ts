@@ -124,14 +124,17 @@ function axisOf(from: number, to: number, xOf: (time: number) => number, bottom:
   const minStep = ((to - from) * MIN_TICK_DISTANCE) / Math.max(MIN_TICK_DISTANCE, xOf(to) - LEFT);
   const step = STEPS.find(each => each >= minStep) ?? STEPS.at(-1)!;
   const shapes: SVGElement[] = [];
+  let labelEnd = Number.NEGATIVE_INFINITY;
   for (let time = Math.ceil(from / step) * step; time <= to; time += step) {
     const x = xOf(time);
     const text = clockText(new Date(time), step < 1000);
-    const half = (text.length * CHARACTER_WIDTH) / 2;
-    shapes.push(
-      svg("line", { x1: x, x2: x, y1: 0, y2: bottom + 5 }),
-      svg("text", { class: "tick", x: Math.min(x, xOf(to) - half) - half, y: bottom + 15 }, text),
-    );
+    const length = text.length * CHARACTER_WIDTH;
+    shapes.push(svg("line", { x1: x, x2: x, y1: 0, y2: bottom + 5 }));
+    // The last label moves left to stay in the picture, where it may meet the one before.
+    const left = Math.min(x - length / 2, xOf(to) - length);
+    if (left < labelEnd + CHARACTER_WIDTH) continue;
+    labelEnd = left + length;
+    shapes.push(svg("text", { class: "tick", x: left, y: bottom + 15 }, text));
   }
   return shapes;
 }

@@ -38,7 +38,17 @@ export function valueElements(store: string, value: Preview, openLevels = OPEN_L
         el("pre", { tabindex: "0" }, value.lines.join("\n")),
       ];
     case "too-large":
-      return [el("p", {}, `The value is too large to be shown here: ${bytesText(value.bytes)} of encoded values.`)];
+      return [
+        el(
+          "p",
+          {},
+          `The ${value.text === undefined ? "value" : "string"} takes ${bytesText(value.bytes)}, too much to show here. On the server's machine, this prints it:`,
+        ),
+        el("pre", { class: "output" }, value.command ?? ""),
+        ...(value.text === undefined
+          ? []
+          : [el("h3", {}, "Its beginning"), el("p", { class: "elements" }, `${value.text}…`)]),
+      ];
     case "on-disk":
       return [el("p", {}, "The value is on disk. Showing it loads it into memory.")];
     case "counter":
