@@ -92,7 +92,8 @@ export function trendsOf(history: readonly HistoryLine[], marks: readonly Mark[]
 function shiftsOf(lines: HistoryLine[], marks: readonly Mark[]): Shift[] {
   if (lines.length < MIN_TREND_LINES) return [];
   const ratios = lines.map(({ ratio }) => Math.log(ratio));
-  const found = changePoints(ratios);
+  // A step in the last two lines would be placed one line early, and so blamed on the wrong commits.
+  const found = changePoints(ratios).filter(({ at }) => lines.length - at > MAX_UNJUDGED_LINES);
   return found.map(({ at, p }, i) => {
     const before = ratios.slice(found[i - 1]?.at ?? 0, at);
     const after = ratios.slice(at, found[i + 1]?.at);

@@ -319,7 +319,7 @@ describe.skipIf(EXECUTABLE === undefined)("the dashboard in a browser", () => {
       .map((line, i) => (i < 12 ? line : { ...line, ratio: 0.58, ratioLow: 0.56, ratioHigh: 0.6 }));
     const path = join(directory.path, "fallen.html");
     writeFileSync(path, await pageOf({ ...collect(fixture.history, fixture.marks), trends: trendsOf(lines, []) }));
-    await using opened = await open({ path, hash: "#noise" });
+    await using opened = await open({ path });
     const { page, faults } = opened;
     await page.evaluate("drawn = []; CanvasRenderingContext2D.prototype.fillText = text => drawn.push(text); 0");
     await follow(page.locator("#verdict").getByRole("link", { name: "put", exact: true }));
