@@ -262,7 +262,7 @@ export interface Failure {
   attempts: number;
   /** The last error, like `"TypeError: no address"`. Undefined if there was none, or the store had no space for it. */
   error: string | undefined;
-  /** That error's stack trace, if it had one. */
+  /** If it was an `Error`, its stack trace and properties, followed by those of its causes. */
   stack: string | undefined;
   /** When it failed. Undefined if the store had no space for that. */
   at: Date | undefined;
