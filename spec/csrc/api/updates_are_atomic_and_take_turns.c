@@ -135,6 +135,19 @@ static void turns_are_taken_in_order(void) {
 	end(store);
 }
 
+static void a_waiter_that_stops_polling_is_skipped_until_it_returns(void) {
+	plasmid_store *store = open_store();
+	const uint32_t first = (uint32_t)plasmid_turn_ticket(store), second = (uint32_t)plasmid_turn_ticket(store);
+	const uint32_t third = (uint32_t)plasmid_turn_ticket(store);
+	CHECK(is_next(store, first, HOUR_MS) && plasmid_turn_wait(store, 1, second, HOUR_MS, PLASMID_TURN_WATCH) == 0);
+	WELL(plasmid_turn_end(store, first));
+	wait_ms(10);
+	CHECK(is_next(store, third, HOUR_MS) && is_next(store, second, HOUR_MS) && !is_next(store, third, HOUR_MS));
+	WELL(plasmid_turn_end(store, second));
+	WELL(plasmid_turn_end(store, third));
+	end(store);
+}
+
 static void hold_a_turn(void) {
 	plasmid_store *store = open_store();
 	CHECK(is_next(store, (uint32_t)plasmid_turn_ticket(store), HOUR_MS));
@@ -163,6 +176,7 @@ int main(void) {
 	no_update_is_lost();
 	a_lane_checks_the_condition_and_keeps_or_ends_the_pin();
 	turns_are_taken_in_order();
+	a_waiter_that_stops_polling_is_skipped_until_it_returns();
 	a_turn_ends_with_its_process(true);
 	a_turn_ends_with_its_process(false);
 	return 0;

@@ -71,10 +71,18 @@ test("a function changes neither an earlier result nor the store if it fails", a
   expect([store.peek("n"), puts]).toEqual([[[], 1, 2], 2]);
 });
 
-test("a value that is not plain data is stored before the next function reads it", async () => {
-  const bump = (bytes = new Uint8Array(1)) => bytes.fill(bytes[0]! + 1);
+test.each([
+  ["a typed array is copied for", (length: number) => new Uint8Array(length), 2],
+  ["a value that is not plain data is stored before", (length: number) => Buffer.alloc(length), 3],
+])("%s the next function", async (_, create, expectedPuts) => {
+  const bump = (bytes: Uint8Array = create(1)) => bytes.fill(bytes[0]! + 1);
   const { results, puts } = await updateAll(freshStore(), [bump, bump, bump]);
-  expect([results.map(bytes => (bytes as Uint8Array)[0]), puts]).toEqual([[1, 2, 3], 3]);
+  expect([results.map(bytes => (bytes as Uint8Array)[0]), puts]).toEqual([[1, 2, 3], expectedPuts]);
+});
+
+test("a large typed array is refused without a look at its elements", () => {
+  using keys = spyOn(Reflect, "ownKeys");
+  expect([plainCopyOf(new Float64Array(1 << 20)), keys.mock.calls.length]).toEqual([undefined, 0]);
 });
 
 test("only the update whose value cannot be stored fails", async () => {
@@ -157,6 +165,7 @@ test("the copy that a function gets is what the store would return", () => {
     withDate: true,
     withMap: true,
     withSet: true,
+    withTypedArray: true,
     withBigInt: true,
     withNullPrototype: true,
     withSparseArray: true,
@@ -168,7 +177,15 @@ test("the copy that a function gets is what the store would return", () => {
   fc.assert(fc.property(fc.anything(all), isExact), { numRuns: 200 });
   isExact(JSON.parse('{"__proto__":{"a":[1]}}'));
   const shared = {};
-  const extras = [[], new Date(), new Map()].map(value => Object.assign(value, { extra: 1 }));
-  for (const value of [[shared, shared], { [Symbol.for("key")]: 1 }, new (class extends Array {})(), ...extras])
+  const bytes = new Uint8Array(8);
+  const extras = [[], new Date(), new Map(), new Uint8Array(1)].map(value => Object.assign(value, { extra: 1 }));
+  for (const value of [
+    [shared, shared],
+    [bytes, new Float64Array(bytes.buffer)],
+    bytes.subarray(1),
+    { [Symbol.for("key")]: 1 },
+    new (class extends Array {})(),
+    ...extras,
+  ])
     expect(plainCopyOf(value)).toBeUndefined();
 });

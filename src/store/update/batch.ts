@@ -53,7 +53,10 @@ export class Batch {
       const follower = this.#queues.followerOf(this.#leader);
       if (follower === undefined || !this.#accepts(follower.request)) return;
       const old = plainCopyOf(this.value);
-      if (old === undefined) return;
+      if (old === undefined) {
+        this.#queues.stopBatching(this.#leader);
+        return;
+      }
       this.#queues.take(follower);
       let outcome: Outcome;
       try {

@@ -1,14 +1,14 @@
 import * as types from "node:util/types";
-import { isSerialized } from "../../codec/classes/serializers.ts";
-import { isPlainArray, isPlainObject } from "../../codec/registry/select.ts";
+import { isBareBuiltin, isPlainArray, isPlainObject } from "../../codec/registry/select.ts";
 import { RECREATE } from "../../codec/wire/parts.ts";
+import { BUFFER_THRESHOLD } from "../../object/object-encoder.ts";
 
 const MAX_DEPTH = 64;
 const NOT_PLAIN = Symbol("not plain");
 
 /**
- * Returns what storing and reading a value would return, several times faster, if it is a tree of plain data and
- * collections. Otherwise returns undefined. Collections are immutable, and so are not copied.
+ * Returns what storing and reading a value would return, several times faster, if it is a tree of plain data, small
+ * typed arrays and collections. Otherwise returns undefined. Collections are immutable, and so are not copied.
  */
 export function plainCopyOf(value: unknown): unknown {
   try {
@@ -37,7 +37,17 @@ function copyOf(value: unknown, seen: Set<object>, depth: number): unknown {
     return copy;
   }
   if (RECREATE in value) return value;
-  if (Reflect.ownKeys(value).length > 0 || prototype === null || isSerialized(prototype)) throw NOT_PLAIN;
+  // A large array is faster to store than to copy, which needs new pages.
+  if (ArrayBuffer.isView(value) && value.byteLength >= BUFFER_THRESHOLD) throw NOT_PLAIN;
+  if (prototype === null || !isBareBuiltin(value, prototype)) throw NOT_PLAIN;
+  // The `slice` of a Buffer is no copy.
+  if (types.isTypedArray(value) && !Buffer.isBuffer(value)) {
+    const { buffer } = value;
+    const isWhole = types.isArrayBuffer(buffer) && !buffer.resizable && buffer.byteLength === value.byteLength;
+    if (!isWhole || seen.size === seen.add(buffer).size || !isBareBuiltin(buffer, Object.getPrototypeOf(buffer)))
+      throw NOT_PLAIN;
+    return value.slice();
+  }
   if (prototype === Date.prototype && types.isDate(value)) return new Date(value.getTime());
   if (prototype === Set.prototype && types.isSet(value))
     return new Set(value.values().map(member => copyOf(member, seen, depth)));

@@ -173,7 +173,7 @@ export class Updater {
     checkDefined(value, name, this.#store);
     if (!turn.mayPut(true)) return undefined;
     // With `code`, getters are stored as they are, and a copy would lose them.
-    if (!request.isAlone && this.#queues.followerOf(request) !== undefined && !this.#deps.codec.cloneOptions.code) {
+    if (this.#queues.mayBatch(request) && !this.#deps.codec.cloneOptions.code) {
       const updated = await this.#putBatch(new Batch(this.#queues, request, value), old, turn);
       if (updated !== SPLIT) return updated;
     }
