@@ -26,6 +26,7 @@
 #include "segment/client/descriptors.h"
 #include "segment/pages/map_for_write.h"
 #include "segment/layout/table_offsets.h"
+#include "segment/views/copy_on_write.h"
 #include "segment/views/idle_mappings.h"
 #include "segment/views/mapping_table.h"
 #include "segment/wait/waiters.h"
@@ -106,6 +107,7 @@ void pm_segment_close(pm_client *client) {
 	pm_segment_leave_spill(client);
 	pm_idle_mappings_drop(client);
 	pm_mappings_close(client);
+	pm_cow_count_in_heap(client, -(int32_t)pm_load(&client->views.private_in_heap));
 	pm_map_for_write_close(client);
 	unmap(client);
 	pm_descriptors_close(client);

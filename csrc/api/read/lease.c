@@ -342,11 +342,12 @@ static int32_t lease_locked(plasmid_store *store, uint32_t slot, const view_sour
 }
 
 /* Takes a token that leases the object in a mapping that no other lease has. */
-static int32_t lease_own_mapping(pm_client *client, uint32_t slot, uint32_t store, uint32_t *token) {
+static int32_t lease_own_mapping(pm_client *client, uint32_t slot, uint32_t store, uint64_t read_bytes,
+                                 uint32_t *token) {
 	*token = pm_token_take(client, PM_TOKEN_LEASE, slot, store);
 	if (*token == 0)
 		return pm_fail(PLASMID_E_NO_MEMORY, "no memory for a lease");
-	const uint32_t mapping = pm_mapping_open_own(client, slot);
+	const uint32_t mapping = pm_mapping_open_own(client, slot, read_bytes);
 	if (mapping == 0) {
 		pm_token_retire(client, *token);
 		pm_token_recycle(client, *token);
@@ -370,14 +371,15 @@ static int32_t lease_oversize(plasmid_store *store, uint32_t slot, bool *locked)
 	return r != 0 ? r : lease_through(store, slot, token, locked);
 }
 
-/* Leases an object in the heap whose ordinary addresses are in use, or covered. */
+/* Leases an object in the heap whose ordinary addresses are in use, covered, or must not be written to. */
 static int32_t lease_elsewhere(plasmid_store *store, uint32_t slot, bool *locked) {
 	pm_client *client = store->client;
-	const bool is_small = client->held.leases[slot] != 0 && pm_entry_at(client, slot)->bytes < PLASMID_MAPPED_BYTES;
+	const uint64_t bytes = pm_entry_at(client, slot)->bytes;
+	const bool is_small = bytes < PLASMID_MAPPED_BYTES && (client->held.leases[slot] != 0 || pm_cow_is_at_limit());
 	if (is_small || !pm_mapping_owns_pages(client, slot))
 		return lease_locked(store, slot, &(view_source){.mapping = PM_MAPPING_FIXED}, locked);
 	uint32_t token;
-	int32_t r = lease_own_mapping(client, slot, store->index, &token);
+	int32_t r = lease_own_mapping(client, slot, store->index, bytes, &token);
 	return r != 0 ? r : lease_through(store, slot, token, locked);
 }
 
@@ -407,7 +409,7 @@ static int32_t lease_in_heap(plasmid_store *store, uint32_t slot, uint64_t *at, 
 		*at = pm_to_bytes(client, entry->start);
 		*bytes = entry->bytes;
 	}
-	int32_t r = is_separate(store, slot) && !pm_heap_is_vacant(client, slot)
+	int32_t r = is_separate(store, slot) && (pm_cow_is_at_limit() || !pm_heap_is_vacant(client, slot))
 	                ? lease_elsewhere(store, slot, locked)
 	                : lease_locked(store, slot, &(view_source){0}, locked);
 	if (r == 0 && client->locations != NULL)
@@ -512,7 +514,7 @@ PLASMID_API void plasmid_copy(void *to, const void *from, double bytes) {
 }
 
 /* Takes another lease on the object of `source`. Returns its token, or 0. */
-static uint32_t lease_again(pm_client *client, const pm_token *source, bool *locked) {
+static uint32_t lease_again(pm_client *client, const pm_token *source, uint64_t read_bytes, bool *locked) {
 	const uint32_t slot = source->slot;
 	const pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t token = 0;
@@ -533,7 +535,9 @@ static uint32_t lease_again(pm_client *client, const pm_token *source, bool *loc
 		               pm_oversize_lease(client, slot, source->store, true, &token, locked) == 0
 		           ? token
 		           : 0;
-	return pm_mapping_owns_pages(client, slot) && lease_own_mapping(client, slot, source->store, &token) == 0 ? token : 0;
+	if (!pm_mapping_owns_pages(client, slot))
+		return 0;
+	return lease_own_mapping(client, slot, source->store, read_bytes, &token) == 0 ? token : 0;
 }
 
 PLASMID_API int32_t plasmid_lease_range(double context, const void *at, double bytes, double *view) {
@@ -546,7 +550,7 @@ PLASMID_API int32_t plasmid_lease_range(double context, const void *at, double b
 		return 0;
 	bool locked = true;
 	pm_drain_released(client, PM_DRAIN_BATCH);
-	const uint32_t token = lease_again(client, source, &locked);
+	const uint32_t token = lease_again(client, source, (uint64_t)bytes, &locked);
 	if (token != 0) {
 		const ptrdiff_t offset = (const uint8_t *)at - pm_mapping_payload(client, source->slot, source->count);
 		view[0] = (double)(uintptr_t)(pm_mapping_payload(client, source->slot, pm_token_at(client, token)->count) + offset);

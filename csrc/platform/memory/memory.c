@@ -2,12 +2,18 @@
 
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include "platform/memory/page.h"
 
 #ifndef MADV_POPULATE_READ
 #define MADV_POPULATE_READ 22 /* Linux 5.14 */
 #define MADV_POPULATE_WRITE 23
+#endif
+
+#ifndef MREMAP_DONTUNMAP
+#define MREMAP_DONTUNMAP 4
 #endif
 
 #define SAMPLED_PAGES 8u
@@ -60,6 +66,13 @@ int pm_memory_move(void *to, void *from, uint64_t bytes) {
 	return mremap(from, bytes, bytes, MREMAP_MAYMOVE | MREMAP_FIXED, to) != MAP_FAILED ? 0 : -1;
 }
 
+/* With the same alignment, the kernel moves whole tables instead of their entries. Some C libraries would drop the hint. */
+void *pm_memory_map_again(void *from, uint64_t bytes) {
+	void *hint = aligned_like((uintptr_t)from, bytes);
+	long mapped = syscall(SYS_mremap, from, bytes, bytes, MREMAP_MAYMOVE | MREMAP_DONTUNMAP, hint);
+	return mapped == -1 ? NULL : (void *)mapped;
+}
+
 bool pm_memory_limited(void) {
 	struct rlimit limit;
 	return getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY;
@@ -97,14 +110,16 @@ bool pm_memory_faults_huge(void *at) {
 	       fault_count() == before + 1;
 }
 
-bool pm_memory_seems_mapped(const void *at, uint64_t bytes) {
+bool pm_memory_was_mapped(const void *at) {
 	uint64_t page = pm_page_bytes();
 	long before = fault_count();
-	for (uint32_t i = 1; i <= SAMPLED_PAGES; i++) {
-		uintptr_t sample = ((uintptr_t)at + (bytes - 1) / SAMPLED_PAGES * i) / page * page;
-		if (madvise((void *)sample, page, MADV_POPULATE_READ) != 0 || fault_count() != before)
+	return madvise((void *)((uintptr_t)at / page * page), page, MADV_POPULATE_READ) == 0 && fault_count() == before;
+}
+
+bool pm_memory_seems_mapped(const void *at, uint64_t bytes) {
+	for (uint32_t i = 1; i <= SAMPLED_PAGES; i++)
+		if (!pm_memory_was_mapped((const uint8_t *)at + (bytes - 1) / SAMPLED_PAGES * i))
 			return false;
-	}
 	return true;
 }
 

@@ -34,6 +34,10 @@ int pm_memory_zero_at(void *at, uint64_t bytes, enum pm_access access);
 /* Moves pages to `to`, atomically replacing the mapping there. */
 int pm_memory_move(void *to, void *from, uint64_t bytes);
 
+/* Maps a shared file mapping a second time, and moves its page tables there. The first one stays valid. Fails before
+ * Linux 5.13. */
+void *pm_memory_map_again(void *from, uint64_t bytes);
+
 /* Returns whether this process has an address space limit (`ulimit -v`). */
 bool pm_memory_limited(void);
 
@@ -42,7 +46,8 @@ void pm_memory_free(void *at, uint64_t bytes);
 
 int pm_memory_protect(void *at, uint64_t bytes, enum pm_access access);
 
-/* Discards all writes to private pages, which revert to the file's contents or to zeros. */
+/* Discards all writes to private pages, which revert to the file's contents or to zeros. Shared pages are only
+ * unmapped until their next use. */
 int pm_memory_discard(void *at, uint64_t bytes);
 
 /* Allocates the pages that contain this range and maps them for writing, without changing their contents. Fails instead
@@ -51,6 +56,9 @@ int pm_memory_populate(void *at, uint64_t bytes);
 
 /* Populates the first and the last page of PM_HUGE_PAGE_BYTES. Returns true if a single fault mapped both. */
 bool pm_memory_faults_huge(void *at);
+
+/* Prefaults the page of this address, and returns true if it was mapped already. */
+bool pm_memory_was_mapped(const void *at);
 
 /* Prefaults a fixed number of pages spread over the range, and returns true if all were mapped already. */
 bool pm_memory_seems_mapped(const void *at, uint64_t bytes);

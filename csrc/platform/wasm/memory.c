@@ -195,6 +195,16 @@ bool pm_memory_faults_huge(void *at) {
 	return false;
 }
 
+void *pm_memory_map_again(void *from, uint64_t bytes) {
+	(void)from, (void)bytes;
+	return NULL;
+}
+
+bool pm_memory_was_mapped(const void *at) {
+	(void)at;
+	return true;
+}
+
 bool pm_memory_seems_mapped(const void *at, uint64_t bytes) {
 	(void)at, (void)bytes;
 	return true;

@@ -173,6 +173,8 @@ typedef struct pm_client_views {
 	uint64_t private_bytes; /* total size of all private copies; guarded by the store's lock */
 	uint64_t idle_check_ms; /* when to expire idle mappings, on the monotonic clock; 0: there are none */
 	uint32_t trap;          /* if set, a write to a read-only view kills the process */
+	/* number of objects whose part of the heap mapping is private */
+	uint32_t private_in_heap;
 } pm_client_views;
 
 /* State for surviving a truncation of the file; see recovery/truncation.h. */

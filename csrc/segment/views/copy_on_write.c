@@ -10,9 +10,21 @@
 
 #define PENDING_PAUSE_NS 50000u
 
+/* The sum of all clients' `private_in_heap`. Each such object takes up to two of the kernel's mappings. */
+static uint32_t private_in_heaps;
+
 bool pm_mapping_owns_pages(const pm_client *client, uint32_t slot) {
 	pm_heap_range at = pm_heap_range_of(client, slot);
 	return at.bytes > 0 && at.at % client->plan.page == 0 && at.bytes % client->plan.page == 0;
+}
+
+void pm_cow_count_in_heap(pm_client *client, int32_t objects) {
+	pm_add(&client->views.private_in_heap, (uint32_t)objects);
+	pm_add(&private_in_heaps, (uint32_t)objects);
+}
+
+bool pm_cow_is_at_limit(void) {
+	return pm_load_relaxed(&private_in_heaps) >= PM_MAPPINGS;
 }
 
 void pm_cow_wait(void) {
@@ -44,6 +56,8 @@ static int map_range_private(uint32_t *word, const pm_mapping *seen, uintptr_t a
 	uint64_t at = seen->at + (address - seen->address);
 	int file = pm_store_fd(seen->client);
 	int error = pm_memory_map_at((void *)address, file, at, bytes, PM_ACCESS_WRITE, PM_PRIVATE) != 0 ? errno : 0;
+	if (error == 0 && seen->kind == PM_MAPPING_HEAP)
+		pm_cow_count_in_heap(seen->client, 1);
 	pm_store(word, error == 0 ? PM_COW_PRIVATE : PM_COW_SHARED);
 	return error;
 }

@@ -28,6 +28,12 @@ bool pm_mapping_owns_pages(const pm_client *client, uint32_t slot);
  * an errno. Called from the signal handler, which then retries the faulting instruction. */
 int pm_mapping_copy_on_write(const pm_mapping *seen, uint32_t slot);
 
+/* Counts objects whose part of the client's heap mapping has become private, or with a negative number, shared again. */
+void pm_cow_count_in_heap(pm_client *client, int32_t objects);
+
+/* Returns true if this process has so many of those that new reads must stay out of the heap mappings. */
+bool pm_cow_is_at_limit(void);
+
 /* Waits briefly while another thread finishes changing a mapping. Sleeps instead of spinning, because that thread may
  * have a lower priority. */
 void pm_cow_wait(void);

@@ -62,6 +62,7 @@ bool pm_heap_show_file(pm_client *client, uint32_t slot) {
 		remove_cover(client, cover);
 	else if (!map_file_again(client, slot) && !drop_private_pages(client, slot))
 		return false;
+	pm_cow_count_in_heap(client, -1);
 	pm_store(&client->views.cow_states[slot], PM_COW_SHARED);
 	return true;
 }

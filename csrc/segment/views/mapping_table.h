@@ -39,6 +39,13 @@ typedef struct pm_mapping {
 	pm_client *client;
 } pm_mapping;
 
+/* The page tables of an OBJECT mapping; see page_tables.h. Guarded by the store's lock. */
+typedef struct pm_page_tables {
+	uint32_t later_reads; /* of the same extent */
+	uint8_t passes;
+	bool is_offered, are_gone;
+} pm_page_tables;
+
 typedef struct pm_mapping_row {
 	uint32_t version; /* seqlock counter: odd while the row is being changed */
 	uint32_t kind, slot;
@@ -49,6 +56,7 @@ typedef struct pm_mapping_row {
 	uint64_t bytes, at;
 	pm_client *client;
 	bool is_reusable; /* for an OBJECT mapping: it becomes idle after its last lease */
+	pm_page_tables tables;
 	uint64_t idle_since_ms;
 } pm_mapping_row;
 

@@ -122,6 +122,8 @@ void pm_privatize_end(pm_client *client, pm_privatizing *it) {
 			pm_mapping_clear(part->cover);
 		if (part->was_private && !moved)
 			pm_memory_protect(part_at(client, it, part), it->bytes, PM_ACCESS_WRITE);
+		if (moved && part->mapping == 0 && !part->was_private)
+			pm_cow_count_in_heap(client, 1);
 		/* Leave the PENDING state, so that blocked writers retry. If a private copy has replaced the object's part of the
 		 * heap mapping, the object counts as copy-on-write there. */
 		pm_store(cow_state, part->was_private || (moved && part->mapping == 0) ? PM_COW_PRIVATE : PM_COW_SHARED);

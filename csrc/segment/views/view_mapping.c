@@ -7,6 +7,7 @@
 #include "segment/views/heap_cover.h"
 #include "segment/views/idle_mappings.h"
 #include "segment/views/mapping_table.h"
+#include "segment/views/page_tables.h"
 #include "platform/cpu/atomic.h"
 #include "platform/memory/memory.h"
 
@@ -43,16 +44,19 @@ static uint32_t set_object(pm_client *client, uint32_t slot, uint32_t index, uin
 	                            .client = client};
 	pm_mapping_table[index].leases = 0;
 	pm_mapping_table[index].is_reusable = false;
+	pm_mapping_table[index].tables = (pm_page_tables){0};
 	pm_mapping_set(index, &mapping);
 	return index;
 }
 
-static uint32_t open_mapping(pm_client *client, uint32_t slot, uint32_t first_row) {
+static uint32_t open_mapping(pm_client *client, uint32_t slot, uint32_t first_row, pm_mapping_row *donor) {
 	uint64_t at = client->plan.heap_at + pm_heap_range_of(client, slot).at, bytes = pm_heap_range_of(client, slot).bytes;
 	uint32_t index = reserve_row(first_row);
 	if (index == 0)
 		return 0;
-	void *fresh = pm_memory_map(pm_store_fd(client), at, bytes, PM_ACCESS_READ, PM_SHARED);
+	void *fresh = donor != NULL ? pm_page_tables_take(donor) : NULL;
+	if (fresh == NULL)
+		fresh = pm_memory_map(pm_store_fd(client), at, bytes, PM_ACCESS_READ, PM_SHARED);
 	if (fresh == NULL && pm_idle_mappings_drop(NULL))
 		fresh = pm_memory_map(pm_store_fd(client), at, bytes, PM_ACCESS_READ, PM_SHARED);
 	if (fresh != NULL)
@@ -68,14 +72,18 @@ static uint32_t first_row_for_reads(uint64_t bytes) {
 	return rows < PM_MAPPINGS - first ? PM_MAPPINGS - (uint32_t)rows : first;
 }
 
-uint32_t pm_mapping_open_own(pm_client *client, uint32_t slot) {
+uint32_t pm_mapping_open_own(pm_client *client, uint32_t slot, uint64_t read_bytes) {
+	const bool is_large = read_bytes >= PM_PASSED_TABLES_BYTES;
 	const pm_heap_range of = pm_heap_range_of(client, slot);
-	uint32_t index = pm_idle_mapping_take(client, client->plan.heap_at + of.at, of.bytes);
+	const uint64_t at = client->plan.heap_at + of.at;
+	pm_mapping_row *donor = is_large ? pm_page_tables_count_read(client, at, of.bytes) : NULL;
+	uint32_t index = pm_idle_mapping_take(client, at, of.bytes);
 	index = index != 0 ? set_object(client, slot, index, pm_mapping_table[index].address)
-	                   : open_mapping(client, slot, first_row_for_reads(of.bytes));
+	                   : open_mapping(client, slot, first_row_for_reads(of.bytes), donor);
 	if (index != 0) {
 		pm_mapping_table[index].leases = 1;
 		pm_mapping_table[index].is_reusable = true;
+		pm_mapping_table[index].tables.is_offered = is_large;
 	}
 	return index;
 }
@@ -108,7 +116,7 @@ const uint8_t *pm_mapping_acquire(pm_client *client, uint32_t slot, uint32_t *ma
 		return client->heap + pm_to_bytes(client, pm_entry_at(client, slot)->start);
 	*mapping = find_shared(client, slot);
 	if (*mapping == 0)
-		*mapping = open_mapping(client, slot, PM_MAPPINGS_OF_STORES);
+		*mapping = open_mapping(client, slot, PM_MAPPINGS_OF_STORES, NULL);
 	if (*mapping == 0)
 		return NULL;
 	pm_mapping_table[*mapping].leases++;
@@ -156,7 +164,8 @@ static void drop_lease(pm_client *client, uint32_t mapping) {
 		return;
 	if (row->kind == PM_MAPPING_PRIVATE)
 		client->views.private_bytes -= row->bytes;
-	if (row->kind == PM_MAPPING_OBJECT && row->is_reusable && pm_load(&row->cow_state) == PM_COW_SHARED)
+	if (row->kind == PM_MAPPING_OBJECT && row->is_reusable && pm_load(&row->cow_state) == PM_COW_SHARED &&
+	    !pm_page_tables_are_gone(row))
 		pm_idle_mapping_add(client, mapping);
 	else
 		pm_mapping_unmap(mapping);
@@ -203,8 +212,8 @@ void pm_mapping_isolate_drafts(void) {
 static bool map_draft(pm_client *client, uint32_t slot, uint32_t *mapping) {
 	if (!pm_load_relaxed(&isolates_drafts))
 		return may_move(client, slot) && pm_mapping_acquire(client, slot, mapping) != NULL;
-	*mapping =
-			pm_heap_range_of(client, slot).bytes < ISOLATED_DRAFT_MIN ? 0 : open_mapping(client, slot, PM_MAPPINGS_OF_STORES);
+	const bool is_small = pm_heap_range_of(client, slot).bytes < ISOLATED_DRAFT_MIN;
+	*mapping = is_small ? 0 : open_mapping(client, slot, PM_MAPPINGS_OF_STORES, NULL);
 	return *mapping != 0 && pm_mapping_retain(*mapping) != NULL;
 }
 

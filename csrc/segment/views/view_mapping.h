@@ -34,13 +34,14 @@
  * because they are copied.
  *
  * The table of mappings may be full, or the kernel's limit reached. A lease then uses a copy instead of an OBJECT or
- * DISK mapping (api/read/lease.c).
+ * DISK mapping (api/read/lease.c). Written objects in HEAP have no row, but each splits that mapping, so once there
+ * are many, separate reads no longer get HEAP.
  *
  * The handler of a fault finds its mapping without a lock: it reads a row of the table between two equal, even
  * versions.
  *
  * This file has the functions for views and drafts. The others are in mapping_table.h, idle_mappings.h,
- * copy_on_write.h, heap_cover.h and private_memory.h. */
+ * page_tables.h, copy_on_write.h, heap_cover.h and private_memory.h. */
 #ifndef PM_SEGMENT_VIEW_MAPPING_H
 #define PM_SEGMENT_VIEW_MAPPING_H
 
@@ -56,9 +57,9 @@ const uint8_t *pm_mapping_acquire(pm_client *client, uint32_t slot, uint32_t *ma
 /* Returns true if HEAP shows the object's sealed bytes, and no view uses them there. Requires the lock. */
 bool pm_heap_is_vacant(const pm_client *client, uint32_t slot);
 
-/* Returns an OBJECT mapping that no view uses, with one lease, or 0 if none is available. The object must own its
- * pages. Requires the lock. */
-uint32_t pm_mapping_open_own(pm_client *client, uint32_t slot);
+/* Returns an OBJECT mapping that no view uses, with one lease, for a read of `read_bytes` of the object, or 0 if none is
+ * available. The object must own its pages. Requires the lock. */
+uint32_t pm_mapping_open_own(pm_client *client, uint32_t slot, uint64_t read_bytes);
 
 /* Returns true if a lease's mapping still shows the object's file: it was not written to, and is not moving to private
  * memory. Requires the lock. */

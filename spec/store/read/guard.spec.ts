@@ -221,6 +221,27 @@ test("a program can write to views of thousands of objects, and their memory is 
   store.check();
 });
 
+test("written views of many objects count towards the limit for mappings, so further reads are copies", async () => {
+  const store = freshStore({ capacity: "448MiB" });
+  // The objects in between keep the kernel from merging the mappings.
+  const refs = Array.from({ length: 4_400 }, () => [
+    store.put(new Uint8Array(33_000)),
+    store.allocateUnsafe(Uint8Array, 33_000).seal(),
+  ]);
+  const large = store.put(new Uint8Array(MAPPED));
+  let views = refs.map(([ref]) => store.peek(ref!)!.fill(1, 0, 1));
+  expect(ownMappings(store)).toBeLessThanOrEqual(4_096);
+  expect(views.every(view => view[0] === 1 && view[1] === 0)).toBe(true);
+  expect([store.peek(refs.at(-1)![0]!)![0], store.peek(large)!.fill(2)[0], store.peek(large)![0]]).toEqual([0, 2, 0]);
+  views = [];
+  expect(await collected(() => ownMappings(store) < 30)).toBe(true);
+  // Reads are views again.
+  const before = ownMappings(store);
+  views = refs.slice(0, 100).map(([ref]) => store.peek(ref!)!.fill(1, 0, 1));
+  expect([ownMappings(store) - before > 60, views.length]).toEqual([true, 100]);
+  store.check();
+}, 60_000);
+
 /** Writes to `count` views of one object. `good`: each had the sealed bytes before, and the written ones afterwards. */
 function written(store: Store, ref: ObjectRef<Uint8Array>, count: number) {
   const sealed = store.peek(ref)!.slice();
