@@ -149,11 +149,13 @@ enum plasmid_open_flag {
 	PLASMID_OPEN_NO_OVERFLOW = 8192,   /* turns plasmid_overflow off for all processes, for as long as the store exists */
 	/* The caller's views can be written to, so each lease gets addresses that no other lease of the process has. Has no
 	 * effect with PLASMID_OPEN_TRAP. */
-	PLASMID_OPEN_SEPARATE_READS = 16384
+	PLASMID_OPEN_SEPARATE_READS = 16384,
+	/* If the file was copied while the store was in use, accept it for good instead of failing with BAD_SEGMENT. */
+	PLASMID_OPEN_ACCEPT_COPY = 32768
 };
 
-/* A warning that plasmid_open returns instead of 0: the store's file is a copy that was taken while the store was in
- * use, so objects may be corrupt. The store is open. Only the first open of the copy returns this. */
+/* A warning that plasmid_open returns instead of 0: the store's file is a copy that was taken while 0.9 or earlier had
+ * it open, so objects may be corrupt. The store is open. Only the first open of the copy returns this. */
 #define PLASMID_COPIED_IN_USE 1
 
 /* Another warning, which may be combined with the first: some options do not apply. plasmid_detail lists them. */

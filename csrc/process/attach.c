@@ -173,17 +173,6 @@ static int32_t repair(pm_client *client, bool is_mark_current) {
 	return r;
 }
 
-/* Returns whether this file was copied from a store that had clients attached at the time. Such a copy may be
- * inconsistent. A client that had been killed, but not yet cleaned up, also counts as attached. */
-static bool was_copied_in_use(const pm_client *client) {
-	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
-		uint32_t file = pm_load_relaxed(&client->records[i].file);
-		if (pm_load(&client->records[i].state) != PM_CLIENT_FREE && file != 0 && file != (uint32_t)client->file.inode)
-			return true;
-	}
-	return false;
-}
-
 int32_t pm_attach(pm_client *client) {
 	uint64_t key = 0;
 	const bool is_mark_current = pm_clean_mark_applies(client) && pm_clean_mark_is_current(client);
@@ -202,7 +191,6 @@ int32_t pm_attach(pm_client *client) {
 	client->epoch = pm_load(&record->epoch) + 1;
 	pm_store(&record->epoch, client->epoch);
 	client->lock_word = pm_lock_word(client->slot, client->epoch);
-	client->copied_in_use = was_copied_in_use(client);
 	r = repair(client, is_mark_current);
 	if (r == 0 && pm_load(&record->state) != PM_CLIENT_FREE)
 		r = pm_reap(client, client->slot, client->epoch);

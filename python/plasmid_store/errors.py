@@ -132,7 +132,7 @@ class LockTimeoutError(StoreError):
 
 
 class BadSegmentError(StoreError):
-    """The file is not a valid store, or its owner, mode or directory is unsafe."""
+    """The file is invalid, was copied while in use, or has an unsafe owner, mode or directory."""
 
     code = "ERR_PLASMID_BAD_SEGMENT"
 

@@ -30,6 +30,8 @@ const FILES: ExceptedFiles = {
   "spec/store/admin/folders.spec.ts": FILE,
   "spec/store/space/gc-readers.spec.ts": OTHERS,
   "spec/store/read/guard.spec.ts": FAULTS,
+  "spec/store/read/page-tables.spec.ts": COPIES,
+  "spec/store/open/copied.spec.ts": FILE,
   "spec/store/refs/hand-over.spec.ts": OTHERS,
   "spec/store/space/idle-pages.spec.ts": "WebAssembly memory never shrinks",
   "spec/store/open/in-process.spec.ts": "it chooses the kind of store itself",
@@ -117,7 +119,6 @@ const TESTS: ExceptedTests = {
       "a small file system",
       "a store of 4 TiB",
       "a directory on a disk",
-      "a copy of a store",
     ],
   ],
   "spec/store/write/promise.spec.ts": [

@@ -172,6 +172,13 @@ static inline int copy_segment(const segment_view *view, const char *store, uint
 	CHECK(committed == 0 || fallocate(fd, 0, (off_t)view->super->plan.heap_at, (off_t)committed) == 0);
 	for (int i = 0; i < count; i++)
 		CHECK(pwrite(fd, view->base + parts[i].at, parts[i].bytes, (off_t)parts[i].at) == (ssize_t)parts[i].bytes);
+	/* The copy stands for the store itself, so its clients must have opened this file. */
+	CHECK(fstat(fd, &info) == 0);
+	const uint32_t inode = (uint32_t)info.st_ino;
+	for (uint32_t i = 0; i < view->super->plan.max_clients; i++) {
+		const uint64_t at = view->super->plan.clients_at + i * sizeof(pm_client_record) + offsetof(pm_client_record, file);
+		CHECK(pwrite(fd, &inode, sizeof inode, (off_t)at) == sizeof inode);
+	}
 	struct flock byte = {.l_type = F_WRLCK, .l_start = (off_t)(PM_LOCK_BYTES_AT + survivor), .l_len = 1};
 	CHECK(fcntl(fd, F_OFD_SETLK, &byte) == 0);
 	return fd;

@@ -343,7 +343,10 @@ export class RetiredError extends withCode(
 /** The caller would wait for itself: it requested a lock that it holds, or a value that it is computing. */
 export class DeadlockError extends withCode("ERR_PLASMID_DEADLOCK") {}
 
-/** The file is not a valid store, or its owner, mode or directory is unsafe. Only its owner can use a store. */
+/**
+ * The file is not a valid store, was copied while the store was in use, or its owner, mode or directory is unsafe. Only its
+ * owner can use a store.
+ */
 export class BadSegmentError extends withCode("ERR_PLASMID_BAD_SEGMENT") {}
 
 /**

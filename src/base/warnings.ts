@@ -9,7 +9,7 @@ export const WARNINGS = {
   PLASMID_CLASS_COPY:
     "With `code`, the reader's own class has other static fields or captured values than the sender's, so it got a copy of the class with the sender's.",
   PLASMID_COPIED_IN_USE:
-    "The store's file is a copy, taken while it was open or after a process was killed. Its tables have been verified and repaired, but an object that was written during the copy may be torn. Copy a store that is being written with `plasmid save`.",
+    "The store's file is a copy, taken while release 0.9 or earlier had it open or after such a process was killed. Its tables have been verified and repaired, but an object that was written during the copy may be torn. Copy a store that is being written with `plasmid save`.",
   PLASMID_DEAD_LETTER_POSTPONED:
     "A dead-letter channel is full, has ended or cannot be opened. Failed messages stay in their own channel, and move once it has room.",
   PLASMID_ENTRIES_NOT_SHOWN:

@@ -88,6 +88,7 @@ export const OpenFlag = {
   CONFIRM_VIEWS: 4096,
   NO_OVERFLOW: 8192,
   SEPARATE_READS: 16384,
+  ACCEPT_COPY: 32768,
 } as const;
 
 /** The values of the C enum `plasmid_overflow_state` in plasmid.h. */

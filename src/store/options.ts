@@ -37,7 +37,11 @@ export interface SpillOptions {
 /** The key of an internal option with default settings for a new store. Explicit options override them. */
 export const DEFAULTS = Symbol("defaults");
 
+/** Key of an internal option of `Store.open`: accepts a file that was copied while the store was in use. */
+export const ACCEPTS_COPY = Symbol("acceptsCopy");
+
 export interface CreationDefaults {
+  [ACCEPTS_COPY]?: boolean;
   [DEFAULTS]?: { capacity?: number; maxObjects?: number; maxClients?: number };
 }
 
@@ -262,6 +266,7 @@ export function openSettings(options: OpenOptions & CreationDefaults): OpenSetti
       (readonly === "trap" ? OpenFlag.TRAP : 0) |
       (options.checksum === true ? OpenFlag.CHECKSUM : 0) |
       (options.overflow === false ? OpenFlag.NO_OVERFLOW : 0) |
+      (options[ACCEPTS_COPY] ? OpenFlag.ACCEPT_COPY : 0) |
       (options.convert === false ? OpenFlag.AS_IS : 0),
   };
 }

@@ -22,6 +22,7 @@
 #include "segment/wait/waiters.h"
 #include "segment/lock/lock.h"
 #include "process/attach.h"
+#include "process/copied_store.h"
 #include "recovery/repair.h"
 #include "platform/cpu/atomic.h"
 #include "recovery/rebuild.h"
@@ -307,7 +308,9 @@ static int32_t client_for(const char *directory, const char *name, const plasmid
 			pm_client_recycle(fresh);
 			return pm_adopt_options(*client, options, unmet);
 		}
-		r = attach_client(fresh, options, unmet);
+		r = pm_copied_store_check(fresh, directory, name, options->flags);
+		if (r == 0)
+			r = attach_client(fresh, options, unmet);
 		*client = r == 0 ? fresh : NULL;
 		if (r != 0) {
 			r = pm_segment_abort_open(fresh, r);

@@ -149,6 +149,7 @@ static void open_flipped(const char *name) {
 	plasmid_store *store;
 	plasmid_stats stats;
 	worker w;
+	options.flags |= PLASMID_OPEN_ACCEPT_COPY;
 	int32_t r = plasmid_open(DIRECTORY, name, &options, &store);
 	if (r < 0) {
 		if (!refusal(r))

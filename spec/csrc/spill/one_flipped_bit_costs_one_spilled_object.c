@@ -136,7 +136,9 @@ static void look_at_flipped(uint64_t at, uint32_t bit) {
 	last[0] = at;
 	last[1] = bit;
 	write_all(at, bit);
-	int32_t r = plasmid_open(DIRECTORY, s.name, &s.options, &store);
+	plasmid_options options = s.options;
+	options.flags |= PLASMID_OPEN_ACCEPT_COPY;
+	int32_t r = plasmid_open(DIRECTORY, s.name, &options, &store);
 	if (r == PLASMID_E_BAD_SEGMENT || r == PLASMID_E_SPILL_OPTIONS)
 		return;
 	WELL(r);

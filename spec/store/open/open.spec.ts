@@ -3,7 +3,6 @@ import { randomBytes } from "node:crypto";
 import {
   chmodSync,
   chownSync,
-  copyFileSync,
   existsSync,
   mkdirSync,
   readdirSync,
@@ -342,29 +341,6 @@ describe("hostile files are refused", () => {
       rmSync(link);
     }
   });
-});
-
-test("a copy of a store causes one warning if it was made while the store was in use", async () => {
-  const warnings: string[] = [];
-  const listen = ({ message }: Error) => warnings.push(message);
-  process.on("warning", listen);
-  const store = freshStore();
-  store.put("value", { name: "kept", pin: true });
-  const warningsOfCopy = async (name: string) => {
-    copyFileSync(fileOf(store.name), fileOf(name));
-    for (let i = 0; i < 2; i++) {
-      const copy = freshStore({ capacity: undefined }, name);
-      expect(copy.peek("kept")).toBe("value");
-      copy.close();
-    }
-    await Bun.sleep(0);
-    return warnings.splice(0);
-  };
-  const name = freshName();
-  expect(await warningsOfCopy(name)).toEqual([expect.stringContaining(`"${name}" was copied while`)]);
-  store.close();
-  expect(await warningsOfCopy(freshName())).toEqual([]);
-  process.removeListener("warning", listen);
 });
 
 test("a directory on a disk works, with a warning", async () => {

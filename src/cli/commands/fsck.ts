@@ -2,6 +2,7 @@ import { CorruptError, type DamagedObject } from "../../base/errors.ts";
 import { printable } from "../../base/text/printable.ts";
 import { maintenanceOf } from "../../store/access.ts";
 import type { CheckedPayloads } from "../../store/admin/payloads.ts";
+import { ACCEPTS_COPY } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../shared/command.ts";
 import { print, printJson } from "../shared/output.ts";
@@ -10,6 +11,7 @@ import { counted } from "../shared/text.ts";
 
 interface Options extends StoreOptions {
   check?: true;
+  acceptCopy?: true;
 }
 
 export const fsck = command("fsck", {
@@ -24,14 +26,15 @@ export const fsck = command("fsck", {
 })
   .argument("[name...]")
   .option("--check", "report faults without repairing them")
+  .option("--accept-copy", "allow a file that was copied while in use to be opened; its objects may have wrong bytes")
   .option(...STORE_OPTION)
   .option(...DIRECTORY_OPTION)
   .option(...JSON_OPTION)
   .action((args: string[], options: Options) => {
     const names = storeNamesOf(args, options);
-    withEachStore(names.length > 0 ? names : [storeNameOf(options)], options.directory, store =>
-      examine(store, options),
-    );
+    const work = (store: Store) => examine(store, options);
+    const opening = { [ACCEPTS_COPY]: options.acceptCopy === true };
+    withEachStore(names.length > 0 ? names : [storeNameOf(options)], options.directory, work, opening);
   });
 
 function examine(store: Store, { json, check }: Options): void {

@@ -3,6 +3,7 @@ import { PlasmidError } from "../../base/errors.ts";
 import { isRefText } from "../../object/ref.ts";
 import { valuesOf } from "../../store/access.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
+import type { CreationDefaults } from "../../store/options.ts";
 import { openMessages, Store } from "../../store/store.ts";
 import { parseTarget, type Target } from "../../store/target.ts";
 import type { UpdateOptions } from "../../store/update/update-options.ts";
@@ -126,9 +127,10 @@ export function withEachStore(
   names: readonly string[],
   directory: string | undefined,
   work: (store: Store) => void,
+  opening?: CreationDefaults,
 ): void {
   forEachName(names, name => {
-    using store = Store.open(name, { directory, ...AS_IS });
+    using store = Store.open(name, { directory, ...AS_IS, ...opening });
     work(store);
   });
 }
