@@ -1088,11 +1088,6 @@ enum plasmid_mine {
 	PLASMID_PINNED_BY_NAME = 16 /* pinned for as long as its name is bound to it (PLASMID_ITEM_PIN_NAME) */
 };
 
-/* Writes rows for up to `limit` objects, starting at slot `cursor` (1 for the first call). Returns the row count and
- * sets *next to the next cursor, or to 0 at the end. */
-PLASMID_API int32_t plasmid_list(plasmid_store *store, uint32_t cursor, plasmid_object_row *rows, uint32_t limit,
-                                 uint32_t *next);
-
 enum plasmid_scan_flag {
 	/* Visit only named objects, in the order of their names' hashes instead of by slot. A name that stays bound is then
 	 * reported exactly once, even if its object is replaced. Needs a `limit` of at least PLASMID_SCAN_ROWS. */
@@ -1344,7 +1339,7 @@ typedef struct plasmid_structure {
 	uint64_t bytes;      /* 0: in: size if it must be created, or 0 to only open it; out: actual size */
 	uint64_t at;         /* 8: out: address of its first byte, valid until `context` is released */
 	uint64_t context;    /* 16: out: pass to plasmid_release when the structure's buffer is released */
-	uint32_t references; /* 24: in: number of objects it can contain (see plasmid_contain); out: actual number */
+	uint32_t references; /* 24: in: number of objects it can contain; out: actual number */
 	uint32_t first;      /* 28: in: a new structure starts with this many bytes of exchange.data, then zeros */
 	uint32_t flags;  /* 32: in: PLASMID_ITEM_PIN_NAME to keep it while nobody has it open; PLASMID_STRUCTURE_PASSIVE */
 	uint32_t made;   /* 36: out: 1 if this call created it */
@@ -1361,11 +1356,6 @@ typedef struct plasmid_structure {
  * NOT_FOUND: it does not exist and `bytes` is 0; INVALID: the name does not start with 0xff; SPILLED: restore
  * structure->ref first; STORE_FULL, TABLE_FULL, NO_MEMORY. */
 PLASMID_API int32_t plasmid_structure_open(plasmid_store *store, uint32_t name_bytes, plasmid_structure *structure);
-
-/* Sets the structure's reference `index` (0-based) to an object, releasing the previous one. Slot 0 clears the
- * reference. Errors: NOT_SEALED, FREED, LOST, for the object or the structure; INVALID. */
-PLASMID_API int32_t plasmid_contain(plasmid_store *store, uint32_t structure, uint32_t index, uint32_t slot, uint32_t a,
-                                    uint32_t b, uint32_t c, uint32_t d);
 
 /* ---- claims: locks, semaphores, and the right to compute a value --------------------------------
  * A claims structure has a 64-byte header, which the caller may use, followed by rows of PLASMID_CLAIM_BYTES. Each
@@ -1456,16 +1446,14 @@ enum plasmid_limit_action {
 };
 #define PLASMID_LIMIT_FINAL 4u /* flag in an action: never fail with SPILLED or STORE_FULL, but evict keys instead */
 
-/* Records `uses` for the key exchange.name, unless that would exceed `limit` within the last `window_ms`. Returns 1
- * if they were recorded, else 0, and writes a plasmid_limited to the start of the exchange. Errors: INVALID; FREED:
- * the structure was deleted. */
-PLASMID_API int32_t plasmid_limit(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
-                                  uint32_t limit, uint32_t window_ms);
-
 /* The limiter's clock is plasmid_clock_ms plus the 32-bit offset stored at this byte of the structure. */
 #define PLASMID_LIMIT_LEAD_AT 4u
 
-/* Like plasmid_limit, with an `action`: PEEK records nothing, so `remaining` does not deduct `uses`, and RESET forgets the
+/* Records `uses` for the key exchange.name, unless that would exceed `limit` within the last `window_ms`. Returns 1
+ * if they were recorded, else 0, and writes a plasmid_limited to the start of the exchange. Errors: INVALID; FREED:
+ * the structure was deleted.
+ *
+ * That is the `action` TAKE. PEEK records nothing, so `remaining` does not deduct `uses`, and RESET forgets the
  * key's uses. With the structure `overflow`, the limiter grows to hold `keys` keys, or with 0 while the store has room.
  * Unless it is 0, `now_ms` replaces the limiter's clock, for tests. Further errors, only in a store that spills: SPILLED,
  * STORE_FULL: restore or spill what plasmid_limited says, and call again. */
@@ -1553,19 +1541,13 @@ PLASMID_API int32_t plasmid_channel_leave(plasmid_store *store, uint32_t structu
 
 /* Sends `count` messages, starting at offset `at` in exchange.data. Returns the number accepted, or ENDED. If
  * `sender` is a waiting sender's row rather than 0, the event loop is woken when there is room for more. Errors,
- * only if nothing was sent: as for plasmid_put_small. */
-PLASMID_API int32_t plasmid_channel_send(plasmid_store *store, uint32_t structure, uint32_t sender, uint32_t at,
-                                         uint32_t count);
-
-/* Sends an existing object. Returns 1 if it was queued, 0 if the channel is full, 2 if no receiver will get it, or
- * ENDED. `sender` is as for plasmid_channel_send. Errors: NOT_SEALED, FREED, LOST. */
-PLASMID_API int32_t plasmid_channel_send_object(plasmid_store *store, uint32_t structure, uint32_t sender,
-                                                uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
-
-/* Like plasmid_channel_send and plasmid_channel_send_object, but receivers get the messages only after `delay_ms`.
- * Errors: INVALID: a delay in a fan-out channel. */
+ * only if nothing was sent: as for plasmid_put_small.
+ * Receivers get the messages only after `delay_ms`. In a fan-out channel, a delay is INVALID. */
 PLASMID_API int32_t plasmid_channel_send_after(plasmid_store *store, uint32_t structure, uint32_t sender, uint32_t at,
                                                uint32_t count, double delay_ms);
+
+/* Sends an existing object. Returns 1 if it was queued, 0 if the channel is full, 2 if no receiver will get it, or
+ * ENDED. The rest is as for plasmid_channel_send_after. Errors: NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_channel_send_object_after(plasmid_store *store, uint32_t structure, uint32_t sender,
                                                       uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
                                                       double delay_ms);
@@ -1592,14 +1574,8 @@ PLASMID_API int32_t plasmid_channel_retry_after(plasmid_store *store, uint32_t s
 PLASMID_API int32_t plasmid_channel_limit_lease(plasmid_store *store, uint32_t structure, uint32_t receiver,
                                                 uint32_t row, double ms);
 
-/* The result of plasmid_channel_reject if the target has no room. */
+/* The result of plasmid_channel_fail if the target has no room. */
 #define PLASMID_CHANNEL_FULL 2
-
-/* Moves the received message in `row` of a queue to the queue `target`, or drops it if `target` is 0. The move is
- * atomic, even if the process dies. Returns 1, or 0 if the receiver does not hold the message. With FULL or ENDED, which
- * describe the target, the receiver still holds it. Errors: INVALID: the target is not another queue. */
-PLASMID_API int32_t plasmid_channel_reject(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
-                                           uint32_t target);
 
 /* The rows that the first section of a channel's failure table covers: see object/structures/channel_failures.h. */
 #define PLASMID_CHANNEL_FAILURE_ROWS 1024u
@@ -1611,7 +1587,10 @@ enum plasmid_fail_flag {
 	PLASMID_FAIL_WITHIN_SHARE = 2
 };
 
-/* Like plasmid_channel_reject, and attaches the object `failure` (slot 0: none) to the message, wherever it ends up.
+/* Moves the received message in `row` of a queue to the queue `target`, or drops it if `target` is 0. The move is
+ * atomic, even if the process dies. Returns 1, or 0 if the receiver does not hold the message. With FULL or ENDED, which
+ * describe the target, the receiver still holds it. Errors: INVALID: the target is not another queue.
+ * Attaches the object `failure` (slot 0: none) to the message, wherever it ends up.
  * `flags` are of enum plasmid_fail_flag. */
 PLASMID_API int32_t plasmid_channel_fail(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
                                          uint32_t target, const plasmid_ref *failure, uint32_t flags);

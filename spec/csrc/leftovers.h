@@ -50,7 +50,7 @@ static inline void check_all_is_usable(plasmid_store *store) {
 	CHECK(stats.quarantined_total == 0 && stats.leases == 0 && stats.handles == 0 && stats.clients == 1);
 	plasmid_object_row *rows = malloc((stats.objects + 1) * sizeof *rows);
 	CHECK(rows != NULL);
-	int32_t count = plasmid_list(store, 1, rows, stats.objects + 1, &next);
+	int32_t count = list_objects(store, 1, rows, stats.objects + 1, &next);
 	WELL(count);
 	for (int32_t i = 0; i < count; i++) {
 		/* A promised object was lost, and a container still has a ref to it. */

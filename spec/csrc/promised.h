@@ -25,7 +25,7 @@ static inline plasmid_ref promise(plasmid_store *store, uint32_t number, uint64_
 static inline uint32_t state_of(plasmid_store *store, plasmid_ref ref) {
 	plasmid_object_row row;
 	uint32_t next;
-	WELL(plasmid_list(store, ref.slot, &row, 1, &next));
+	WELL(list_objects(store, ref.slot, &row, 1, &next));
 	return memcmp(row.ref.id, ref.id, sizeof ref.id) == 0 ? row.state : PLASMID_ABSENT;
 }
 

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "plasmid.h"
+#include "shorthands.h"
 
 #define CHECK(condition)                                                                     \
 	do {                                                                                       \

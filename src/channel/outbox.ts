@@ -24,7 +24,7 @@ const SMALL_BYTES = 16384;
  */
 const TARGET_AT = DATA_BYTES - SMALL_BYTES;
 
-/** Result code of `plasmid_channel_send_object`: no receiver will get the message, so it was not queued. */
+/** Result code of `plasmid_channel_send_object_after`: no receiver will get the message, so it was not queued. */
 const NO_RECEIVERS = 2;
 
 const SENT = Promise.resolve(undefined);

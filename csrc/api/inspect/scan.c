@@ -88,16 +88,3 @@ PLASMID_API int32_t plasmid_scan_stamp(plasmid_store *store) {
 	pm_exit_call(store);
 	return (int32_t)(stamp & INT32_MAX);
 }
-
-PLASMID_API int32_t plasmid_list(plasmid_store *store, uint32_t cursor, plasmid_object_row *rows, uint32_t limit,
-                                 uint32_t *next) {
-	uint32_t count = 0;
-	do {
-		int32_t r = plasmid_scan(store, 0, NULL, 0, &cursor, rows + count, limit - count);
-		if (r < 0)
-			return r;
-		count += (uint32_t)r;
-	} while (cursor != 0 && count < limit);
-	*next = cursor;
-	return (int32_t)count;
-}

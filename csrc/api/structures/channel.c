@@ -149,11 +149,6 @@ static int32_t send_small(plasmid_store *store, uint32_t structure, uint32_t sen
 	return YES;
 }
 
-PLASMID_API int32_t plasmid_channel_send(plasmid_store *store, uint32_t structure, uint32_t sender, uint32_t at,
-                                         uint32_t count) {
-	return plasmid_channel_send_after(store, structure, sender, at, count, 0);
-}
-
 PLASMID_API int32_t plasmid_channel_send_after(plasmid_store *store, uint32_t structure, uint32_t sender, uint32_t at,
                                                uint32_t count, double delay_ms) {
 	uint32_t sent = 0, max = UINT32_MAX;
@@ -183,11 +178,6 @@ PLASMID_API int32_t plasmid_channel_send_after(plasmid_store *store, uint32_t st
 	if (locked)
 		pm_exit_call(store);
 	return sent > 0 || r == YES ? (int32_t)sent : r;
-}
-
-PLASMID_API int32_t plasmid_channel_send_object(plasmid_store *store, uint32_t structure, uint32_t sender,
-                                                uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d) {
-	return plasmid_channel_send_object_after(store, structure, sender, slot, a, b, c, d, 0);
 }
 
 PLASMID_API int32_t plasmid_channel_send_object_after(plasmid_store *store, uint32_t structure, uint32_t sender,
@@ -380,11 +370,6 @@ static int32_t reject(const channel_call *call, pm_channel *channel) {
 		failure = 0;
 	int32_t r = target_of(call->store, channel, call->target, &other);
 	return r != 0 ? r : pm_channel_reject(call->store, channel, call->party, call->row, &other, failure, call->flags);
-}
-
-PLASMID_API int32_t plasmid_channel_reject(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
-                                           uint32_t target) {
-	return plasmid_channel_fail(store, structure, receiver, row, target, &(plasmid_ref){0}, 1);
 }
 
 PLASMID_API int32_t plasmid_channel_fail(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,

@@ -66,8 +66,3 @@ PLASMID_API int32_t plasmid_limit_use(plasmid_store *store, uint32_t table, uint
 	memcpy(store->exchange, &limited, sizeof limited);
 	return r;
 }
-
-PLASMID_API int32_t plasmid_limit(plasmid_store *store, uint32_t structure, uint32_t key_bytes, uint32_t uses,
-                                  uint32_t limit, uint32_t window_ms) {
-	return plasmid_limit_use(store, structure, 0, PLASMID_LIMIT_TAKE, key_bytes, uses, limit, window_ms, 0, 0);
-}

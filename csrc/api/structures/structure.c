@@ -1,4 +1,4 @@
-/* structure.c - opens shared structures, sets their references, and wakes the threads that use them. */
+/* structure.c - opens shared structures, and wakes the threads that use them. */
 #include <string.h>
 
 #include "api/store.h"
@@ -139,25 +139,6 @@ PLASMID_API int32_t plasmid_structure_open(plasmid_store *store, uint32_t name_b
 		retry = r == PLASMID_E_NAME_TAKEN;
 		r = retry ? 0 : r;
 	}
-	return r;
-}
-
-PLASMID_API int32_t plasmid_contain(plasmid_store *store, uint32_t structure, uint32_t index, uint32_t slot, uint32_t a,
-                                    uint32_t b, uint32_t c, uint32_t d) {
-	const uint32_t id[4] = {a, b, c, d};
-	uint32_t target = 0;
-	int32_t r = pm_enter_call(store);
-	if (r != 0)
-		return r;
-	uint32_t at = pm_structure_slot(store, structure, &r);
-	if (at != 0 && index >= pm_entry_at(store->client, at)->references)
-		r = pm_fail(PLASMID_E_INVALID, "reference %u is out of range: the structure has %u", index,
-		            pm_entry_at(store->client, at)->references);
-	if (r == 0 && slot != 0)
-		r = pm_locate_retainable(store->client, slot, id, &target);
-	if (r == 0)
-		pm_structure_refer(store->client, at, index, target);
-	pm_exit_call(store);
 	return r;
 }
 

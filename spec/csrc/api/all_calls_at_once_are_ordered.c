@@ -156,7 +156,7 @@ static void *watch(void *unused) {
 		WELL(plasmid_unsubscribe(store, (uint32_t)number));
 		WELL(plasmid_stats_of(store, &stats));
 		do
-			WELL(plasmid_list(store, next, objects, 64, &next));
+			WELL(list_objects(store, next, objects, 64, &next));
 		while (next != 0 && pm_load(&over) == 0);
 		WELL(plasmid_holders(store, holders, 16));
 		WELL(plasmid_heap_map(store, 1, parts, 16, &next));

@@ -113,7 +113,7 @@ static void *reader(void *seed) {
 	uint32_t sealed = 0, cursor = 1;
 	pthread_mutex_lock(&mutex);
 	while (cursor != 0 && known->gaps == 0) {
-		int32_t count = plasmid_list(store, cursor, objects, 64, &cursor);
+		int32_t count = list_objects(store, cursor, objects, 64, &cursor);
 		WELL(count);
 		for (int32_t i = 0; i < count; i++) {
 			if (objects[i].state != PLASMID_SEALED)

@@ -36,7 +36,7 @@ static void the_map_agrees_with_the_list(void) {
 	uint64_t expected[PARTS][2] = {0}, part = ((64u << 20) / PM_MIN_GRANULE + PARTS - 1) / PARTS * PM_MIN_GRANULE;
 	uint64_t kept = 0, cache = 0;
 	uint32_t next;
-	int32_t count = plasmid_list(store, 1, rows, OBJECTS, &next);
+	int32_t count = list_objects(store, 1, rows, OBJECTS, &next);
 	CHECK(count > OBJECTS / 2 && next == 0);
 	for (int32_t i = 0; i < count; i++) {
 		const pm_client *client = store->client;

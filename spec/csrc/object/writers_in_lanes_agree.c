@@ -249,7 +249,7 @@ static uint64_t free_unnamed(plasmid_store *store) {
 	plasmid_object_row row;
 	uint64_t count = 0;
 	for (uint32_t cursor = 1; cursor != 0;) {
-		const int32_t rows = plasmid_list(store, cursor, &row, 1, &cursor);
+		const int32_t rows = list_objects(store, cursor, &row, 1, &cursor);
 		WELL(rows);
 		if (rows == 1 && row.name_bytes == 0) {
 			WELL(plasmid_free(store, REF(row.ref)));

@@ -51,7 +51,7 @@ static int32_t claim(party *one) {
 
 static int32_t send_byte(party *one) {
 	((plasmid_message *)plasmid_exchange_of(one->store)->data)->bytes = 1;
-	return plasmid_channel_send(one->store, one->channel, one->sender, 0, 1);
+	return send_messages(one->store, one->channel, one->sender, 0, 1);
 }
 
 static int32_t receive(party *one) {

@@ -1,5 +1,6 @@
 /* One bit of a segment's metadata flips while the store is in use. Every call returns the right result, or an error with a code. No call
  * loops, crashes, or returns the bytes of another object. A few calls later, the store has rebuilt its derived data. */
+#include "contain.h"
 #include "lanes.h"
 #include "spilling.h"
 
@@ -197,7 +198,7 @@ static void use(uint64_t *random) {
 		ALLOW(plasmid_touch(store, REF(refs[i])));
 		ALLOW(i % 2 == 0 ? plasmid_unpin(store, REF(refs[i])) : plasmid_free(store, REF(refs[i])));
 	}
-	ALLOW(plasmid_list(store, 1, rows, 8, &next));
+	ALLOW(list_objects(store, 1, rows, 8, &next));
 	plasmid_object_row named[PLASMID_SCAN_ROWS];
 	ALLOW(plasmid_scan(store, PLASMID_SCAN_BY_NAME, NULL, 0, &(uint32_t){0}, named, PLASMID_SCAN_ROWS));
 	ALLOW(plasmid_holders(store, holders, 8));

@@ -2,6 +2,7 @@
  * as if the process had died at that point. The checker finds no fault, and every sealed object has all of its bytes. Nothing unsealed of the
  * dead process is left, and the survivor's leases and handles are unchanged. All operations work, and after all objects are freed, no byte is
  * used. */
+#include "contain.h"
 #include "lanes.h"
 #include "promised.h"
 #include "stepper.h"
@@ -856,7 +857,7 @@ static void begin_structure(void) {
 	target = named("cache/2");
 }
 static void do_contain(void) {
-	WELL(plasmid_contain(store, token, 1, REF(target)));
+	WELL(contain_object(store, token, 1, REF(target)));
 }
 static void begin_contained(void) {
 	begin_structure();
@@ -864,7 +865,7 @@ static void begin_contained(void) {
 	target = named("cache/3");
 }
 static void do_contain_nothing(void) {
-	WELL(plasmid_contain(store, token, 1, 0, 0, 0, 0, 0));
+	WELL(contain_object(store, token, 1, 0, 0, 0, 0, 0));
 }
 static void begin_claims(void) {
 	open_store();
@@ -890,12 +891,12 @@ static void begin_limits(void) {
 	open_structure(PLASMID_LIMIT_GROUP_BYTES, 0);
 	for (uint32_t key = 0; key < PLASMID_LIMIT_GROUP_KEYS; key++) {
 		memcpy(plasmid_exchange_of(store)->name, &key, sizeof key);
-		CHECK(plasmid_limit(store, token, sizeof key, 1, 9, 3600000) == 1);
+		CHECK(take_uses(store, token, sizeof key, 1, 9, 3600000) == 1);
 	}
 }
 static void do_limit_forgets_a_key(void) {
 	memcpy(plasmid_exchange_of(store)->name, "new", 4);
-	CHECK(plasmid_limit(store, token, 4, 1, 9, 3600000) == 1);
+	CHECK(take_uses(store, token, 4, 1, 9, 3600000) == 1);
 }
 
 /* A limiter of one group that can grow, with a window of 1,000 seconds. Its keys are numbers. */
@@ -1004,7 +1005,7 @@ static void send_message(uint32_t number) {
 	plasmid_message *message = (plasmid_message *)plasmid_exchange_of(store)->data;
 	message->bytes = (int32_t)number;
 	memset(message + 1, (uint8_t)number, number);
-	CHECK(plasmid_channel_send(store, token, 0, 0, 1) == 1);
+	CHECK(send_messages(store, token, 0, 0, 1) == 1);
 }
 static void begin_channel(void) {
 	open_store();
@@ -1021,7 +1022,7 @@ static void do_send_two(void) {
 		((plasmid_message *)at)->bytes = number;
 		memset(at + sizeof(plasmid_message), number, (size_t)number);
 	}
-	CHECK(plasmid_channel_send(store, token, 0, 0, 2) == 2);
+	CHECK(send_messages(store, token, 0, 0, 2) == 2);
 }
 static void do_join_channel(void) {
 	join_channel();
@@ -1193,7 +1194,7 @@ static void begin_dead_letter(void) {
 	dead_letters = open_channel_named('d', &context);
 }
 static void do_reject(void) {
-	CHECK(plasmid_channel_reject(store, token, receiver, target.slot, dead_letters) == 1);
+	CHECK(reject_message(store, token, receiver, target.slot, dead_letters) == 1);
 }
 
 static plasmid_queued listed[CAPACITY];

@@ -792,7 +792,7 @@ static void use_all(void) {
 	use_drafts();
 	use_promises();
 	for (int turn = 0; turn < 40 && next != 0; turn++)
-		if (plasmid_list(store, next, rows, 8, &next) <= 0)
+		if (list_objects(store, next, rows, 8, &next) <= 0)
 			break;
 	plasmid_object_row named[PLASMID_SCAN_ROWS];
 	plasmid_scan(store, PLASMID_SCAN_BY_NAME, (const uint8_t *)"\1n", 2, &(uint32_t){0}, named, PLASMID_SCAN_ROWS);

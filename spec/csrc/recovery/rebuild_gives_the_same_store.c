@@ -8,7 +8,7 @@
 static uint32_t list(plasmid_store *store, plasmid_object_row *rows) {
 	uint32_t next;
 	memset(rows, 0, 4096 * sizeof *rows);
-	int32_t count = plasmid_list(store, 1, rows, 4096, &next);
+	int32_t count = list_objects(store, 1, rows, 4096, &next);
 	WELL(count);
 	return (uint32_t)count;
 }

@@ -367,7 +367,7 @@ static void free_everything(void) {
 	plasmid_object_row rows[64];
 	uint32_t cursor = 1;
 	do {
-		int32_t count = plasmid_list(store, cursor, rows, 64, &cursor);
+		int32_t count = list_objects(store, cursor, rows, 64, &cursor);
 		WELL(count);
 		for (int32_t i = 0; i < count; i++)
 			plasmid_free(store, REF(rows[i].ref));

@@ -60,7 +60,7 @@ static void it_comes_and_goes(uint32_t folders) {
 	CHECK(memcmp(&plasmid_exchange_of(store)->ref, &refs[1], sizeof refs[1]) == 0);
 	plasmid_object_row row;
 	uint32_t next;
-	CHECK(plasmid_list(store, refs[1].slot, &row, 1, &next) == 1);
+	CHECK(list_objects(store, refs[1].slot, &row, 1, &next) == 1);
 	CHECK(row.state == PLASMID_SPILLED && row.contained == 1 && row.pins == 1 && row.references == 1);
 	CHECK(row.name_bytes == 3 && row.extent <= 128 && row.leases == 0);
 	/* Without its pin, the object stays as long as its container, and is removed with it. */

@@ -41,7 +41,7 @@ static int32_t send_byte(holder one, uint8_t byte) {
 	plasmid_message *message = (plasmid_message *)plasmid_exchange_of(one.store)->data;
 	message->bytes = 1;
 	*(uint8_t *)(message + 1) = byte;
-	return plasmid_channel_send(one.store, one.channel, 0, 0, 1);
+	return send_messages(one.store, one.channel, 0, 0, 1);
 }
 
 static void move_beside_a_holder(const char *point) {

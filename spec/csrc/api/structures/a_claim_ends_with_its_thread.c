@@ -2,6 +2,7 @@
  * call, by closing the store, or when their owner is killed. */
 #include <signal.h>
 
+#include "contain.h"
 #include "support.h"
 
 #include "object/structures/claims.h"
@@ -192,7 +193,7 @@ static void wrong_arguments_are_refused(void) {
 	CHECK(plasmid_claim(one.store, one.structure, 9999, 1, 0, 1, 1, 0) == PLASMID_E_INVALID);
 	CHECK(plasmid_claim(one.store, 9999, 0, 1, 0, 1, 1, 0) == PLASMID_E_INVALID);
 	CHECK(plasmid_claim_end(one.store, one.structure, 9999, 0, 0) == 0);
-	CHECK(plasmid_contain(one.store, one.structure, 0, 0, 0, 0, 0, 0) == PLASMID_E_INVALID); /* it has no references */
+	CHECK(contain_object(one.store, one.structure, 0, 0, 0, 0, 0, 0) == PLASMID_E_INVALID); /* it has no references */
 	memcpy(plasmid_exchange_of(one.store)->name, "text", 4);
 	CHECK(plasmid_structure_open(one.store, 4, &structure) == PLASMID_E_INVALID);
 	memcpy(plasmid_exchange_of(one.store)->name, "\xffnew", 4);
@@ -213,19 +214,19 @@ static void a_structure_contains_objects(void) {
 	int32_t handle = put_evictable(one.store, 10);
 	WELL(handle);
 	plasmid_ref ref = plasmid_exchange_of(one.store)->ref;
-	WELL(plasmid_contain(one.store, (uint32_t)token, 2, REF(ref)));
+	WELL(contain_object(one.store, (uint32_t)token, 2, REF(ref)));
 	WELL(plasmid_forget(one.store, (uint32_t)handle));
 	WELL(plasmid_check(one.store));
 	WELL(plasmid_stats_of(one.store, &stats));
 	uint32_t evictable = stats.evictable;
-	WELL(plasmid_contain(one.store, (uint32_t)token, 2, 0, 0, 0, 0, 0));
+	WELL(contain_object(one.store, (uint32_t)token, 2, 0, 0, 0, 0, 0));
 	WELL(plasmid_check(one.store));
 	WELL(plasmid_stats_of(one.store, &stats));
 	CHECK(stats.evictable == evictable + 1);
-	WELL(plasmid_contain(one.store, (uint32_t)token, 0, REF(ref)));
+	WELL(contain_object(one.store, (uint32_t)token, 0, REF(ref)));
 	WELL(plasmid_free(one.store, REF(structure.ref)));
 	WELL(plasmid_check(one.store));
-	CHECK(plasmid_contain(one.store, (uint32_t)token, 0, REF(ref)) == PLASMID_E_FREED);
+	CHECK(contain_object(one.store, (uint32_t)token, 0, REF(ref)) == PLASMID_E_FREED);
 	plasmid_release(NULL, (void *)(uintptr_t)structure.context);
 	WELL(plasmid_drain(one.store));
 	WELL(plasmid_check(one.store));

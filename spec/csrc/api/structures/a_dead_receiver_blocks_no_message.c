@@ -48,7 +48,7 @@ static int32_t send_byte(party *one, uint8_t byte) {
 	plasmid_message *message = (plasmid_message *)plasmid_exchange_of(one->store)->data;
 	message->bytes = 1;
 	*(uint8_t *)(message + 1) = byte;
-	return plasmid_channel_send(one->store, one->channel, one->row, 0, 1);
+	return send_messages(one->store, one->channel, one->row, 0, 1);
 }
 
 static int32_t receive(party *one, uint32_t limit) {
@@ -170,13 +170,13 @@ static void wrong_arguments_are_refused(void) {
 	party one = open_channel(PLASMID_CHANNEL_QUEUE);
 	CHECK(receive(&one, 1) == PLASMID_E_INVALID);
 	CHECK(plasmid_channel_settle(one.store, one.channel, 0, 1, 0) == 0);
-	CHECK(plasmid_channel_send(one.store, one.channel, 1, 0, 1) == PLASMID_E_INVALID);
+	CHECK(send_messages(one.store, one.channel, 1, 0, 1) == PLASMID_E_INVALID);
 	plasmid_message *message = (plasmid_message *)plasmid_exchange_of(one.store)->data;
 	message->bytes = PLASMID_BUFFER_BYTES;
-	CHECK(plasmid_channel_send(one.store, one.channel, 0, 0, 1) == PLASMID_E_INVALID);
+	CHECK(send_messages(one.store, one.channel, 0, 0, 1) == PLASMID_E_INVALID);
 	message->bytes = -1;
-	CHECK(plasmid_channel_send(one.store, one.channel, 0, 0, 1) == PLASMID_E_INVALID);
-	CHECK(plasmid_channel_send(one.store, one.channel, 0, PLASMID_DATA_BYTES - 8, 1) == PLASMID_E_INVALID);
+	CHECK(send_messages(one.store, one.channel, 0, 0, 1) == PLASMID_E_INVALID);
+	CHECK(send_messages(one.store, one.channel, 0, PLASMID_DATA_BYTES - 8, 1) == PLASMID_E_INVALID);
 	CHECK(plasmid_channel_look(one.store, 12345) == PLASMID_E_INVALID);
 	for (uint32_t i = 0; i < PLASMID_CHANNEL_PARTIES; i++)
 		join(&one, 0);

@@ -25,7 +25,7 @@ static void open_limits(uint32_t groups) {
 
 static bool use(uint32_t key, uint32_t uses, uint32_t limit, uint32_t window_ms, plasmid_limited *limited) {
 	memcpy(plasmid_exchange_of(store)->name, &key, sizeof key);
-	int32_t r = plasmid_limit(store, structure, sizeof key, uses, limit, window_ms);
+	int32_t r = take_uses(store, structure, sizeof key, uses, limit, window_ms);
 	WELL(r);
 	memcpy(limited, plasmid_exchange_of(store), sizeof *limited);
 	return r == 1;
@@ -161,13 +161,13 @@ static void growth_undercounts_no_key(void) {
 }
 
 static void wrong_arguments_are_refused(void) {
-	CHECK(plasmid_limit(store, structure, 4, 0, 5, 100) == PLASMID_E_INVALID);
-	CHECK(plasmid_limit(store, structure, 4, 6, 5, 100) == PLASMID_E_INVALID);
-	CHECK(plasmid_limit(store, structure, 4, 1, 5, 0) == PLASMID_E_INVALID);
-	CHECK(plasmid_limit(store, structure, PLASMID_NAME_BYTES + 1, 1, 5, 100) == PLASMID_E_INVALID);
+	CHECK(take_uses(store, structure, 4, 0, 5, 100) == PLASMID_E_INVALID);
+	CHECK(take_uses(store, structure, 4, 6, 5, 100) == PLASMID_E_INVALID);
+	CHECK(take_uses(store, structure, 4, 1, 5, 0) == PLASMID_E_INVALID);
+	CHECK(take_uses(store, structure, PLASMID_NAME_BYTES + 1, 1, 5, 100) == PLASMID_E_INVALID);
 	CHECK(plasmid_limit_use(store, structure, 0, 3, 4, 1, 5, 100, 0, 0) == PLASMID_E_INVALID);
 	CHECK(plasmid_limit_use(store, structure, structure, 0, 4, 1, 5, 100, 0, 0) == PLASMID_E_INVALID);
-	CHECK(plasmid_limit(store, 9999, 4, 1, 5, 100) == PLASMID_E_INVALID);
+	CHECK(take_uses(store, 9999, 4, 1, 5, 100) == PLASMID_E_INVALID);
 }
 
 int main(void) {

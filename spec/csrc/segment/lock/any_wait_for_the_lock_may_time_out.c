@@ -257,7 +257,7 @@ static void send_three(void) {
 	own_channel = open_channel("\xff-jobs", &own_context);
 	for (uint32_t i = state_of(channel).length; i < 3; i++) {
 		((plasmid_message *)plasmid_exchange_of(store)->data)->bytes = 1;
-		CHECK(plasmid_channel_send(store, channel, 0, 0, 1) == 1);
+		CHECK(send_messages(store, channel, 0, 0, 1) == 1);
 	}
 	uint32_t receiver = (uint32_t)plasmid_channel_join(store, dead_letters, PLASMID_CHANNEL_RECEIVER);
 	while (plasmid_channel_receive(store, dead_letters, receiver, 1, 0) == 1)
@@ -279,7 +279,7 @@ static int32_t settle_three(uint32_t receiver) {
 	WELL(plasmid_channel_limit_lease(store, own_channel, receiver, rows[0], 1e9));
 	WELL(plasmid_channel_settle(store, own_channel, receiver, rows[0], 0));
 	WELL(plasmid_channel_retry_after(store, own_channel, receiver, rows[1], 0));
-	WELL(plasmid_channel_reject(store, own_channel, receiver, rows[2], dead_letters));
+	WELL(reject_message(store, own_channel, receiver, rows[2], dead_letters));
 	expected_jobs = expected_dead = 1;
 	return 0;
 }

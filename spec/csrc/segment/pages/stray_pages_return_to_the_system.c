@@ -83,7 +83,7 @@ static bool is_killed_at(uint32_t call, void (*work)(void)) {
 static void free_all(void) {
 	static plasmid_object_row rows[64];
 	for (uint32_t cursor = 1; cursor != 0;) {
-		const int32_t count = plasmid_list(store, cursor, rows, 64, &cursor);
+		const int32_t count = list_objects(store, cursor, rows, 64, &cursor);
 		WELL(count);
 		for (int32_t i = 0; i < count; i++)
 			WELL(plasmid_free(store, REF(rows[i].ref)));
