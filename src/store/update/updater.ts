@@ -291,5 +291,8 @@ export class Updater {
 }
 
 function putOptionsOf(name: string, options: UpdateOptions | undefined): NamedPutOptions {
-  return { name, replace: true, pin: options?.pin, identity: options?.identity };
+  return { name, replace: true, pin: options?.pin, identity: options?.identity } satisfies Record<
+    keyof PutOptions,
+    unknown
+  >;
 }

@@ -9,14 +9,13 @@ import { releaseParts } from "../../object/parts.ts";
 import { holdRefs, isRef, type ObjectRef } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { nameOfBytes } from "../name.ts";
-import type { PutOptions } from "../options.ts";
 import { FULL_TIMEOUT_MS } from "../timeouts.ts";
 import { checkSignal, type SpaceOptions, timeoutOf, type WaitOptions } from "../wait/wait-options.ts";
 import type { WriteDeps } from "./deps.ts";
 import { versionBytes, withMergeAdvice } from "./merge-advice.ts";
 import type { PartWriter } from "./part-writer.ts";
 import { CONDITION, holdPrevious, type PutCondition, putFailure, putItems } from "./put-condition.ts";
-import { type AsyncPut, flagsOf } from "./put-options.ts";
+import type { AsyncPut, PutSettings } from "./put-options.ts";
 
 /** A put of at least this size may first wait for old versions to be collected. */
 const MIN_COLLECTING_BYTES = 4096;
@@ -88,14 +87,14 @@ export class ObjectWriter {
   }
 
   /** Like `write`, for the message in the exchange buffer. It allocates nothing: the next call reuses the result. */
-  writeSmall(bytes: number, options: PutOptions, condition?: PutCondition): SmallItem {
+  writeSmall(bytes: number, { name, flags }: PutSettings, condition?: PutCondition): SmallItem {
     const { segment, refs, reclaimer } = this.#deps;
     const item = this.#smallItem;
     if (bytes >= MIN_COLLECTING_BYTES) reclaimer.reuse.collectAndWait(bytes);
-    item.set(bytes, options.name === undefined ? 0 : refs.writeName(options.name), flagsOf(options));
+    item.set(bytes, name === undefined ? 0 : refs.writeName(name), flags);
     let code = putItems(segment, item.at, 1, condition);
     if (isOutOfSpace(code)) code = this.#retry(item.at, [bytes], condition);
-    if (code < 0) throw putFailure(segment, code, options.name);
+    if (code < 0) throw putFailure(segment, code, name);
     return item;
   }
 

@@ -17,6 +17,22 @@ export interface AsyncPut {
 
 const utf8 = new TextEncoder();
 
+/** The options of a put, as the encoder and the core need them. An option that sets no flag must be a property. */
+export interface PutSettings extends Record<Exclude<keyof PutOptions, "pin" | "replace">, unknown> {
+  /** Bits of `ItemFlag`. */
+  readonly flags: number;
+  readonly name: string | undefined;
+  readonly identity: boolean | undefined;
+}
+
+/** For a put without options. */
+export const UNNAMED: PutSettings = { flags: ItemFlag.TRANSIENT, name: undefined, identity: undefined };
+
+/** @throws InvalidArgumentError */
+export function settingsOf(options: PutOptions | undefined): PutSettings {
+  return options === undefined ? UNNAMED : { flags: flagsOf(options), name: options.name, identity: options.identity };
+}
+
 /** Converts options to bits of `ItemFlag`. An object that is replaced becomes transient, whatever its flags. */
 export function flagsOf(options: PutOptions | undefined): number {
   if (options === undefined) return ItemFlag.TRANSIENT;
@@ -32,6 +48,6 @@ function lifetimeOf({ pin, name }: PutOptions): number {
   throw new InvalidArgumentError(what, {}, 'use true or false, or "name" for a named object');
 }
 
-export function nameOf(options: PutOptions | undefined): Uint8Array | undefined {
+export function nameOf(options: Pick<PutOptions, "name"> | undefined): Uint8Array | undefined {
   return options?.name === undefined ? undefined : utf8.encode(checkObjectName(options.name));
 }

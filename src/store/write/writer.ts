@@ -20,7 +20,7 @@ import type { SpaceReclaimer } from "../space/space-reclaimer.ts";
 import { checkSignal, KEEPS_BUFFERS, type SpaceOptions, timeoutOf, within } from "../wait/wait-options.ts";
 import { type MeasuredObject, type ObjectWriter, objectOf } from "./object-writer.ts";
 import type { PutCondition } from "./put-condition.ts";
-import { type AsyncPut, flagsOf, nameOf } from "./put-options.ts";
+import { type AsyncPut, nameOf, type PutSettings, settingsOf, UNNAMED } from "./put-options.ts";
 
 export type { MeasuredObject };
 
@@ -91,19 +91,17 @@ export class Writer {
   put(value: unknown, options?: PutOptions): ObjectRef {
     const codec = this.#codec;
     if (codec.busy) return codec.reentrant(() => this.put(value, options));
-    // Validate the name before encoding. It is written again later, because a getter in the value may use the store.
-    if (options?.name !== undefined) this.#refs.writeName(options.name);
-    const encoded = codec.encoder.encodeSmall(value, undefined, options?.identity);
-    const objects = this.#objects;
-    if (typeof encoded !== "number") return this.#write([withOptions(encoded, options)], options?.name)[0]!;
+    const settings = settingsOf(options);
+    const encoded = this.#encodeSmall(value, settings);
+    if (typeof encoded !== "number") return this.#write([encoded], settings.name)[0]!;
     let ref: ObjectRef;
-    if (options === undefined) {
+    if (settings === UNNAMED) {
       const code = this.#core.plasmid_put_small(this.#at, encoded);
       ref = this.#refs.adopt(code > 0 ? code : this.#retrySmall(code, encoded));
     } else {
-      const item = objects.writeSmall(encoded, options);
+      const item = this.#objects.writeSmall(encoded, settings);
       ref = this.#refs.adopt(item.token, item.words, SmallItem.refAt);
-      if (options.name !== undefined || options.pin !== undefined) return ref;
+      if (settings.name !== undefined || (settings.flags & ~ItemFlag.REPLACE) !== ItemFlag.TRANSIENT) return ref;
     }
     this.#dropped.add(encoded);
     return ref;
@@ -130,13 +128,14 @@ export class Writer {
   putIf(value: unknown, options: PutOptions & { name: string }, condition?: PutCondition): BareRef {
     const codec = this.#codec;
     if (codec.busy) return codec.reentrant(() => this.putIf(value, options, condition));
+    // Unlike `#encodeSmall`, this refuses a missing name.
     this.#refs.writeName(options.name);
-    const encoded = codec.encoder.encodeSmall(value, undefined, options.identity);
-    if (typeof encoded === "number") {
-      const item = this.#objects.writeSmall(encoded, options, condition);
+    const settings = settingsOf(options);
+    const object = this.#encodeSmall(value, settings);
+    if (typeof object === "number") {
+      const item = this.#objects.writeSmall(object, settings, condition);
       return this.#refs.bare(item.token, item.words, SmallItem.refAt);
     }
-    const object = withOptions(encoded, options);
     const updated = object.parts && this.#objects.parts.tryUpdate(object, options.name, condition);
     if (updated !== undefined) return updated;
     const items = this.#objects.write([object], options.name, condition);
@@ -159,7 +158,7 @@ export class Writer {
     const keep: Keep = message => this.#memory.copy(message);
     const encode = (value: unknown, i: number) => {
       try {
-        return this.#encode(value, { ...options, name: names[i] }, undefined, keep);
+        return this.#encode(value, settingsOf({ ...options, name: names[i] }), undefined, keep);
       } catch (error) {
         throw withPath(error, "$", `$[${i}]`);
       }
@@ -216,20 +215,29 @@ export class Writer {
     return this.#objects.tryWrite({ inband, buffers, references, flags: ItemFlag.TRANSIENT }, "any failure", isBare);
   }
 
-  #encode(value: unknown, options?: PutOptions, blobs?: Blobs, keep?: Keep): EncodedObject {
-    return this.#codec.encoder.encode(value, flagsOf(options), nameOf(options), blobs, keep, options?.identity);
+  // Returns the length of a small value, which is in the exchange buffer.
+  #encodeSmall(value: unknown, settings: PutSettings): number | EncodedObject {
+    // Validate the name before encoding. It is written again later, because a getter in the value may use the store.
+    if (settings.name !== undefined) this.#refs.writeName(settings.name);
+    const encoded = this.#codec.encoder.encodeSmall(value, undefined, settings.identity);
+    return typeof encoded === "number" ? encoded : { ...encoded, flags: settings.flags, name: nameOf(settings) };
+  }
+
+  #encode(value: unknown, settings: PutSettings, blobs?: Blobs, keep?: Keep): EncodedObject {
+    return this.#codec.encoder.encode(value, settings.flags, nameOf(settings), blobs, keep, settings.identity);
   }
 
   // A value with Blobs is encoded a second time, once they have been read.
   #encodeWithBlobs(value: unknown, put: AsyncPut): EncodedObject | AwaitedBlobs {
     const { options, deadline, keepsBuffers } = put;
+    const settings = settingsOf(options);
     const blobs = new Blobs();
     let keep: Keep | undefined = message => message;
     let references!: EncodedObject["references"];
     const encode = (value: unknown) => {
       const object = this.#codec.busy
-        ? this.#codec.reentrant(() => this.#encode(value, options, blobs))
-        : this.#encode(value, options, blobs, keep);
+        ? this.#codec.reentrant(() => this.#encode(value, settings, blobs))
+        : this.#encode(value, settings, blobs, keep);
       references = object.references;
       // Only the first encoding may stay in scratch memory. Other calls could overwrite a later one before its put.
       keep = undefined;
@@ -240,8 +248,4 @@ export class Writer {
     const encoded = blobs.run(value, encode, { ...this.#codec.cloneOptions, keepsBuffers }, read);
     return encoded instanceof Promise ? { reading: encoded, references } : encoded;
   }
-}
-
-function withOptions(encoded: EncodedValue, options: PutOptions | undefined): EncodedObject {
-  return { ...encoded, flags: flagsOf(options), name: nameOf(options) };
 }
