@@ -173,7 +173,10 @@ _FUNCTIONS: dict[str, tuple[type | None, list[type]]] = {
     "others": (c_int32, [c_void_p]),
     "wait_space": (c_int32, [c_void_p, c_uint32]),
     "stats_of": (c_int32, [c_void_p, POINTER(Stats)]),
-    "list": (c_int32, [c_void_p, c_uint32, POINTER(ObjectRow), c_uint32, POINTER(c_uint32)]),
+    "scan": (
+        c_int32,
+        [c_void_p, c_uint32, c_void_p, c_uint32, POINTER(c_uint32), POINTER(ObjectRow), c_uint32],
+    ),
     "reap": (c_int32, [c_void_p]),
 }
 

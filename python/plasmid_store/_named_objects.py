@@ -24,7 +24,7 @@ def describe_names(session: Session, *, by_count: bool) -> str:
     sizes: Counter[str] = Counter()
     rows, cursor, scanned = (ObjectRow * _PAGE_ROWS)(), c_uint32(1), 0
     while cursor.value and scanned < _MAX_SCANNED_OBJECTS:
-        count = session.check(core.list(session.at, cursor.value, rows, _PAGE_ROWS, cursor))
+        count = session.check(core.scan(session.at, 0, None, 0, cursor, rows, _PAGE_ROWS))
         for row in rows[:count]:
             if row.name_bytes and row.mine & (PINNED | PINNED_BY_NAME):
                 name = bytes(row.name)[: row.name_bytes].decode(errors="replace")
