@@ -58,7 +58,10 @@ export declare class BadNameError extends StoreError {
   constructor(what: string, context?: FailureContext, advice?: string);
 }
 
-/** The file is not a valid store, or its owner, mode or directory is unsafe. Only its owner can use a store. */
+/**
+ * The file is not a valid store, was copied while the store was in use, or its owner, mode or directory is unsafe. Only its
+ * owner can use a store.
+ */
 export declare class BadSegmentError extends StoreError {
   readonly code: "ERR_PLASMID_BAD_SEGMENT";
   constructor(what: string, context?: FailureContext, advice?: string);

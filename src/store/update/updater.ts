@@ -50,6 +50,8 @@ interface Deps extends TurnDeps {
   readonly writer: Writer;
 }
 
+/** Makes the compiler report an option of `put` that updates don't pass on. */
+type AllPutOptions = Record<keyof NamedPutOptions, unknown>;
 type ReadBackMode = typeof ReadMode.BLOCKING | typeof ReadMode.IN_MEMORY;
 
 /** Replaces the value of a name with a function of it: reads, calls the function, and puts if the name is unchanged. */
@@ -290,9 +292,6 @@ export class Updater {
   }
 }
 
-function putOptionsOf(name: string, options: UpdateOptions | undefined): NamedPutOptions {
-  return { name, replace: true, pin: options?.pin, identity: options?.identity } satisfies Record<
-    keyof PutOptions,
-    unknown
-  >;
+function putOptionsOf(name: string, options: UpdateOptions | undefined): NamedPutOptions & AllPutOptions {
+  return { name, replace: true, pin: options?.pin, identity: options?.identity };
 }
