@@ -277,6 +277,11 @@ export class Pool extends PoolClient implements AsyncDisposable {
   }
 
   /** @internal */
+  protected override awaitLone(result: ObjectRef): Promise<void> | undefined {
+    return result.watcher === null ? undefined : this.#host.scheduler.awaitLone(result);
+  }
+
+  /** @internal */
   protected cancelSent(result: ObjectRef): void {
     if (!this.#isClosed) this.#host.cancel(this.store, result);
   }

@@ -70,6 +70,9 @@ export const FAILURE_RETRY_MS = 100;
 /** How long a worker may hold back the report of a finished task, counted from the task's start, to batch reports. */
 export const TASK_REPORT_DELAY_MS = 1;
 
+/** The longest time for which a `get` of a lone task waits for its worker's report, instead of in the store. */
+export const LONE_WAIT_MS = 20;
+
 /** How long an actor delays a report to batch it with further calls. */
 export const ACTOR_REPORT_DELAY_MS = 2;
 

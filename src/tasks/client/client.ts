@@ -6,11 +6,11 @@ import { timeouts } from "../../base/timeouts.ts";
 import { RETAIN_REFERENCE } from "../../codec/wire/constants.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import type { EncodedCopy } from "../../object/encoded.ts";
-import { holdRefs, isRef, type ObjectRef } from "../../object/ref.ts";
+import { holdRefs, isRef, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { attachmentOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import type { ValueOf } from "../../store/target.ts";
+import { type ValueOf, watched } from "../../store/target.ts";
 import { beginWait } from "../../store/wait/thread-waits.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { discard, holdArguments, isPending, type ListSource, pendingRefs } from "../protocol/arguments.ts";
@@ -470,7 +470,24 @@ export abstract class PoolClient implements TaskPool {
   get(refs: ObjectRef | readonly ObjectRef[], options?: WaitOptions, list?: unknown): Promise<unknown> {
     if (isCallback(list)) options = undefined;
     this.waits.hasFailed = false;
-    return this.store.get(refs, options);
+    const ended = options === undefined && isRef(refs) ? this.awaitLone?.(refs) : undefined;
+    if (ended === undefined) return this.store.get(refs, options);
+    return watched([refs], this.#getAfter(ended, refs as ObjectRef));
+  }
+
+  /** @internal See `Scheduler.awaitLone`. */
+  protected awaitLone?(result: ObjectRef): Promise<void> | undefined;
+
+  async #getAfter(ended: Promise<void>, ref: ObjectRef): Promise<unknown> {
+    ref.watcher?.onUse();
+    ref.beginHold();
+    try {
+      await ended;
+      // The copy has no watcher, which would deliver an error a second time.
+      return await this.store.get(weakCopyOf(ref, ref.home));
+    } finally {
+      ref.endHold();
+    }
   }
 
   /**

@@ -2,7 +2,7 @@ import { timeouts } from "../../base/timeouts.ts";
 import { warn, warnOnce } from "../../base/warnings.ts";
 import { BareRef } from "../../object/bare-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { MAX_TIMER_MS, now, startTimeout, startUserTimeout, type Timeout } from "../../runtime/time/clock.ts";
+import { coalesced, MAX_TIMER_MS, now, startTimeout, startUserTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { random } from "../../runtime/values/random.ts";
 import { type GatedStore, gateOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
@@ -20,7 +20,7 @@ import { isAway, isFinal, isOnWorker, Job } from "../state-machine/job.ts";
 import { handle } from "../state-machine/machine.ts";
 import { type Config, State } from "../state-machine/state.ts";
 import type { Worker } from "../state-machine/worker.ts";
-import { IDLE_WORKER_MS } from "../timeouts.ts";
+import { IDLE_WORKER_MS, LONE_WAIT_MS } from "../timeouts.ts";
 import type { ActorConsumer, ClusterQueue, Executor } from "./executor.ts";
 import { failureFor, type Involved, shortageError, stallWarning } from "./explain.ts";
 import { InlineWorker, inlineCallOf } from "./inline-worker.ts";
@@ -76,6 +76,8 @@ export class Scheduler {
   readonly #bySlot = new Map<number, Job>();
   /** For each job, the callbacks of those waiting in `ended`. */
   readonly #awaited = new Map<Job, (() => void)[]>();
+  /** See `awaitLone`. */
+  #lone: { readonly job: Job; readonly resolve: () => void } | undefined;
   readonly #timers = new Map<Job, Timeout>();
   #tick: Timeout | undefined;
   /** The effects being performed. Events that they cause append theirs, so that all stay in order. */
@@ -184,6 +186,29 @@ export class Scheduler {
       return job && new Promise<void>(resolve => this.#awaited.getOrInsert(job, []).push(resolve));
     });
   }
+
+  /**
+   * If the job with this result is the only unfinished one and not sent yet, resolves when it has ended, or else soon. Its
+   * report then is the only message: a wait in the store would add a wake-up, and return while the worker still seems busy.
+   */
+  awaitLone(result: ObjectRef): Promise<void> | undefined {
+    const job = this.count <= 2 && this.inline === undefined ? this.producerOf(result) : undefined;
+    if (job?.state !== "ready" || job.isAwaited || (this.count === 2 && job.predecessor === 0)) return undefined;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    job.isAwaited = true;
+    this.#endLoneWait();
+    this.#lone = { job, resolve };
+    this.#endLoneWaitSoon();
+    return promise;
+  }
+
+  #endLoneWait(): void {
+    this.#lone?.resolve();
+    this.#lone = undefined;
+  }
+
+  // Only a wait in the store notices that the result was freed, or the store destroyed.
+  readonly #endLoneWaitSoon = coalesced(() => this.#endLoneWait(), LONE_WAIT_MS);
 
   /** Cancels the job with this result; a second call stops it by force. Returns false if there is no such job. */
   cancel(store: Store, result: ObjectRef, isEnforced = false): boolean {
@@ -547,6 +572,7 @@ export class Scheduler {
     this.#despiteErrors(() => this.#planner?.onEnd(job, isAway(from)));
     this.#despiteErrors(() => this.#events.onEnd(job));
     job.call.onEnd?.();
+    if (this.#lone?.job === job) this.#endLoneWait();
     if (this.#awaited.size === 0) return;
     for (const resolve of this.#awaited.get(job) ?? []) resolve();
     this.#awaited.delete(job);
