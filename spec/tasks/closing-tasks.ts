@@ -115,4 +115,17 @@ class Clerk {
   }
 }
 
+/** Its method `block` keeps its dispose method from running. */
+export const Blockers = actor(
+  import.meta,
+  "Blockers",
+  class {
+    block(started: string): void {
+      appendFileSync(started, "");
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+    }
+    [Symbol.dispose](): void {}
+  },
+);
+
 export const Clerks = actor(import.meta, "Clerks", Clerk);

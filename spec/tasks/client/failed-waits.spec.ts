@@ -7,9 +7,9 @@ import { pendingOf } from "../../../src/store/access.ts";
 import { type ConnectedPool, Pool, TaskCancelledError, TaskError } from "../../../src/tasks/index.ts";
 import { ServeProcess, TestFolder } from "../../server/serve.ts";
 import { temporaryFolder } from "../../support/program.ts";
-import { ownTimeouts } from "../../support/timeouts.ts";
-import { FOREVER_MS } from "../../support/until.ts";
-import { Clerks, failing, failingStream, failsOrHangs, noteLater, supervise } from "../closing-tasks.ts";
+import { ownTimeouts, timeoutsEnv } from "../../support/timeouts.ts";
+import { FOREVER_MS, until } from "../../support/until.ts";
+import { Blockers, Clerks, failing, failingStream, failsOrHangs, noteLater, supervise } from "../closing-tasks.ts";
 import { add, gated } from "../defined.ts";
 import { errorOf } from "../pool-kinds.ts";
 
@@ -19,9 +19,10 @@ const stores = new TestFolder();
 const files = temporaryFolder("failed-waits");
 const directory = stores.path;
 const modules = join(import.meta.dir, "..");
-const server = await ServeProcess.start(directory, ["--capacity=16MiB", "--workers=1", "--modules", modules]);
+const flags = ["--capacity=16MiB", "--workers=1", "--modules", modules];
+const server = await ServeProcess.start(directory, flags, timeoutsEnv({ actorDisposeMs: 50 }));
 // A disposal that waits for too much makes its test hang.
-const patience = ownTimeouts({ closeMs: FOREVER_MS });
+const patience = ownTimeouts({ closeMs: FOREVER_MS, actorDisposeMs: 50 });
 
 afterAll(async () => {
   patience[Symbol.dispose]();
@@ -67,6 +68,16 @@ const WAITS: [string, new (...args: never[]) => Error, (pool: AnyPool) => Promis
     "a run whose input has failed",
     TaskError,
     pool => pool.run(failing, failing.submit(failing.submit()), blocked(pool)),
+  ],
+  [
+    "a get of the arguments of a call that nothing waits for",
+    TaskError,
+    pool => {
+      const refs = batch();
+      // Its own failure is expected.
+      String(failing.submit(...refs));
+      return pool.get(refs);
+    },
   ],
   ["asCompleted", TimedOutError, pool => Array.fromAsync(pool.asCompleted([hanging(), hanging()], { timeout: 1 }))],
   [
@@ -150,3 +161,19 @@ describe.each(POOLS)("%s", (_, open) => {
     expect(await pool.run(supervise)).toBe("TaskError");
   }, 60_000);
 });
+
+test.each([POOLS[0]!, POOLS[2]!])(
+  "in %s, a blocked actor's dispose method does not hide the error",
+  async (_, open) => {
+    await using pool = await open();
+    const work = async () => {
+      await using blocker = await Blockers.create();
+      const started = newFile();
+      const result = blocker.call.block(started);
+      await until(() => existsSync(started));
+      await pool.get(result, { timeout: 1 });
+    };
+    expect(await errorOf(work())).toBeInstanceOf(TimedOutError);
+  },
+  60_000,
+);

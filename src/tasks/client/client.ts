@@ -16,6 +16,7 @@ import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { discard, holdArguments, isPending, type ListSource, pendingRefs } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { TaskQueueFullError, UnfinishedCallsError } from "../protocol/errors.ts";
+import { requestedErrors } from "../protocol/failure.ts";
 import {
   type ActorAddress,
   type ActorId,
@@ -287,6 +288,7 @@ export abstract class PoolClient implements TaskPool {
     const request = { name: task.name, kind, key, priority, isDependent, signal, results, resultCount, send };
     const refs = () => {
       const [first, second] = results as [ObjectRef<number>, ObjectRef<StreamCell | null>];
+      own?.setResolved(inputs.refs);
       if (kind === "submit" || kind === "submitAsync") this.shutdown.unread.watch(own!, first, results);
       return returns !== undefined ? [...results] : isStream ? new RefStream(first, second, this) : first;
     };
@@ -404,6 +406,7 @@ export abstract class PoolClient implements TaskPool {
     // Release the ref explicitly, or the freed arguments would occupy a table entry until the next GC.
     if (sent !== undefined) return own.deliver(this.#valueOf(sent, results).finally(() => stored?.[Symbol.dispose]()));
     if (kind === "run") return own.deliver(this.#valueOf(results[0]!, results));
+    own.setResolved(args);
     this.shutdown.unread.watch(own, results[0]!, results);
     if (form === "call") return results[0]!;
     return new RefStream(results[0] as ObjectRef<number>, results[1] as ObjectRef<StreamCell>, this, key);
@@ -414,6 +417,7 @@ export abstract class PoolClient implements TaskPool {
     const deadline = now() + timeouts.closeMs;
     // The calls of a group's own actors end with it too.
     const all = [actor, ...members.map(number => ({ ...actor, number }))];
+    const { hasFailed } = this.waits;
     using readers = new DisposableStack();
     for (const key of all.map(keyOf)) {
       this.abandonment(key)?.();
@@ -421,7 +425,10 @@ export abstract class PoolClient implements TaskPool {
     }
     const flushed = all.flatMap(one => this.sender.flush(one, deadline) ?? []);
     const unsent = flushed.length === 0 ? 0 : (await Promise.all(flushed)).reduce((sum, count) => sum + count);
-    const count = unsent + (await this.ask("endActor", { actor, waitMs: Math.max(0, Math.ceil(deadline - now())) }));
+    const ended = this.ask("endActor", { actor, waitMs: Math.max(0, Math.ceil(deadline - now())) });
+    // The consequence of a cancelled call must not hide the error that is leaving the block. The host has warned of it.
+    const count =
+      unsent + (await ended.catch(error => (hasFailed && requestedErrors.has(error) ? 0 : Promise.reject(error))));
     if (count === 0) return;
     const what = `an actor of the pool "${this.store.name}" was disposed of, and waited ${timeouts.closeMs} ms in vain`;
     throw new UnfinishedCallsError(count, what, "Await the calls first, or cancel them with a signal.");

@@ -4,7 +4,7 @@
  */
 
 import { attempt } from "../../base/attempt.ts";
-import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
+import { isRef, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { nextTurn } from "../../runtime/time/clock.ts";
 import { gateOf, storeOfRef } from "../../store/access.ts";
 import { errorIn, isPending, isStored } from "../protocol/arguments.ts";
@@ -14,6 +14,7 @@ import { cancelled } from "./call-sender.ts";
 const MIN_PRUNE_LENGTH = 64;
 
 const NO_CALLS: readonly OwnCall[] = [];
+const NO_REFS: readonly ObjectRef[] = [];
 
 /** The call whose arguments are being encoded. */
 let encoding: OwnCall | undefined;
@@ -21,12 +22,13 @@ let encoding: OwnCall | undefined;
 /** A call of a task or an actor, as its caller knows it. */
 export class OwnCall {
   /** Empty until the results exist. These refs must not retain them. */
-  results: readonly ObjectRef[] = [];
+  results = NO_REFS;
   /** The calls whose results are in its arguments, at any depth. */
   inputs = NO_CALLS;
   /** Cancels work that has no result yet. */
   abort: (() => void) | undefined;
   isCancelled = false;
+  #resolved: readonly ObjectRef[] = NO_REFS;
 
   /** `actor` is the `keyOf` the actor that is called. */
   constructor(
@@ -46,10 +48,18 @@ export class OwnCall {
   }
 
   get hasSucceeded(): boolean {
-    const [result] = this.results;
-    const store = result && storeOfRef(result);
-    if (store === undefined || this.isPending || this.isCancelled) return false;
-    return attempt(() => gateOf(store).tryNow(store => store.contains(result!) && !errorIn(store, result!))) === true;
+    return !this.isCancelled && outcomeOf(this.results[0]) === "value";
+  }
+
+  /** Whether one of its arguments is a failed result, so that it will fail without reading the others. */
+  get isDoomed(): boolean {
+    return this.#resolved.some(ref => outcomeOf(ref) === "error");
+  }
+
+  /** Notes the arguments that are refs, and so are replaced by their values. */
+  setResolved(args: readonly unknown[]): void {
+    if (this.inputs.length > 0 && args.length > 1)
+      this.#resolved = args.filter(isRef).map(ref => weakCopyOf(ref, ref.home));
   }
 
   setResult(result: ObjectRef): void {
@@ -157,7 +167,7 @@ export class Waits {
     const needed = new Set<OwnCall>();
     for (const call of this.#consumers.toReversed()) {
       const isAbandoned = abandoned.has(call) && !needed.has(call);
-      if (isAbandoned ? call.hasSucceeded : !call.isPending) continue;
+      if (isAbandoned ? call.hasSucceeded : !call.isPending || call.isDoomed) continue;
       for (const input of call.inputs) (isAbandoned ? abandoned : needed).add(input);
     }
     const calls = [...abandoned].filter(
@@ -168,4 +178,11 @@ export class Waits {
     // Cancelling the oldest first would free its worker to start the next.
     return calls.sort((a, b) => b.sequence - a.sequence);
   }
+}
+
+/** Undefined if the result is pending or gone, or the store's lock is stuck. */
+function outcomeOf(result: ObjectRef | undefined): "value" | "error" | undefined {
+  const store = result && storeOfRef(result);
+  if (store === undefined || !isStored(store, result!)) return undefined;
+  return attempt(() => gateOf(store).tryNow(store => (errorIn(store, result!) ? "error" : "value")));
 }

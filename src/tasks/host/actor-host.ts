@@ -320,7 +320,11 @@ export class ActorHost {
     for (const call of this.#state.calls.values()) call.isAborted = true;
     const failure = await this.#process?.dispose();
     const task = withoutFingerprints(this.settings.type);
-    if (failure !== undefined) this.disposalError = new TaskError(failure, { task, pid: this.#pid, node: this.#node });
+    if (failure === undefined) return;
+    this.disposalError = new TaskError(failure, { task, pid: this.#pid, node: this.#node });
+    // A cancelled call that blocks the thread keeps the dispose method from running.
+    if (this.#process?.hasDisposalTimedOut && this.#state.calls.values().some(call => call.isCancelled))
+      requestedErrors.add(this.disposalError);
   }
 
   /** Stops the actor's process, and ends the remaining calls. */

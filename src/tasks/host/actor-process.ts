@@ -48,6 +48,7 @@ export class ActorProcess {
   readonly #exit = new AbortController();
   readonly #disposed = Promise.withResolvers<string | undefined>();
   #isDisposable = false;
+  hasDisposalTimedOut = false;
 
   constructor(store: Store, workers: ActorProcesses, message: Omit<ActorMessage, "made">, events: ProcessEvents) {
     const { program, open, inlineStore, onOutput, keepAlive } = workers;
@@ -86,6 +87,7 @@ export class ActorProcess {
     const failed = (how: string) =>
       `Actor "${withoutFingerprints(this.#type)}" has stopped, but its dispose method ${how}.`;
     const onTimeout = () => {
+      this.hasDisposalTimedOut = true;
       const text = failed(`did not finish within ${timeoutMs} ms`);
       warn("PLASMID_BACKGROUND_FAILURE", text);
       return text;

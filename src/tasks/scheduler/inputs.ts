@@ -103,7 +103,10 @@ export class Inputs {
     const { needs = [], each } = job.call;
     if (needs.length < 2 || each || job.state !== "waiting") return;
     const hasFailure = (store: Store) => (refs ?? needs).some(ref => isStored(store, ref) && errorIn(store, ref));
-    if (attempt(() => gateOf(this.#store).tryNow(hasFailure))) this.#report(job, UNLIMITED);
+    if (!attempt(() => gateOf(this.#store).tryNow(hasFailure))) return;
+    // Otherwise it would queue behind the producers of its other arguments.
+    job.isPreferred = true;
+    this.#report(job, UNLIMITED);
   }
 
   #beginWait(job: Job): Wait {

@@ -2,7 +2,14 @@ import { timeouts } from "../../base/timeouts.ts";
 import { warn, warnOnce } from "../../base/warnings.ts";
 import { BareRef } from "../../object/bare-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { coalesced, MAX_TIMER_MS, now, startTimeout, startUserTimeout, type Timeout } from "../../runtime/time/clock.ts";
+import {
+  coalesced,
+  MAX_TIMER_MS,
+  now,
+  startTimeout,
+  startUserTimeout,
+  type Timeout,
+} from "../../runtime/time/clock.ts";
 import { random } from "../../runtime/values/random.ts";
 import { type GatedStore, gateOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
