@@ -2,7 +2,7 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { AbortedError, TimedOutError } from "../../../src/index.ts";
+import { AbortedError, EncodeError, TimedOutError } from "../../../src/index.ts";
 import { pendingOf } from "../../../src/store/access.ts";
 import { type ConnectedPool, Pool, TaskCancelledError, TaskError } from "../../../src/tasks/index.ts";
 import { ServeProcess, TestFolder } from "../../server/serve.ts";
@@ -58,6 +58,11 @@ const WAITS: [string, new (...args: never[]) => Error, (pool: AnyPool) => Promis
   ["one of many gets", TaskError, pool => Promise.all(batch().map(ref => pool.get(ref)))],
   ["one of many runs", TaskError, pool => Promise.all(upTo(20).map(i => pool.run(failsOrHangs, i))), 5],
   ["one of many deferred runs", TaskError, pool => Promise.all(upTo(12).map(i => pool.run(failsOrHangs, i, large)))],
+  [
+    "a run that is refused",
+    EncodeError,
+    pool => Promise.all([new WeakMap(), 0].map(x => pool.run(failsOrHangs, 4, x))),
+  ],
   ["a run beside a map", TaskError, pool => Promise.all([pool.run(failing), pool.map(failsOrHangs as never, [4, 5])])],
   [
     "a get of the root of a graph",

@@ -526,7 +526,9 @@ export abstract class PoolClient implements TaskPool {
       return own.deliver(this.#valueOf(submitted, bareResults, ended?.promise));
     } catch (error) {
       for (const result of bareResults) discard(result);
-      return this.waits.deliver([], Promise.reject(error));
+      // Not now, because the caller sees the error only after the other calls of its loop.
+      queueMicrotask(() => this.waits.onFailure([]));
+      return Promise.reject(error);
     }
   }
 
