@@ -1,4 +1,5 @@
 import { afterAll, expect, test } from "bun:test";
+import { timeoutsEnv } from "../../support/timeouts.ts";
 import { AppFolder } from "../app-folder.ts";
 
 const LINES = 2000;
@@ -26,6 +27,24 @@ const app = new AppFolder({
       await pool.close();
       const flags = Number.parseInt(/flags:\\s*(\\d+)/.exec(readFileSync("/proc/self/fdinfo/1", "utf8"))[1], 8);
       writeSync(1, flags & 0o4000 ? "non-blocking\\n" : "blocking\\n");
+    }`,
+  "json.ts": `
+    import { Pool, task } from "plasmid-store/tasks";
+    const log = task(import.meta, "log", () => {
+      console.log(JSON.stringify({ level: "info" }) + "\\ntext\\n" + JSON.stringify([1, 2]));
+      for (const value of [42, { a: 1 }, [1], "{ not JSON }"]) console.log(value);
+    });
+    if (import.meta.main) {
+      await using pool = await Pool.open("json", { workers: 1, capacity: "16MiB", lifetime: "last-close" });
+      await pool.run(log);
+    }`,
+  "stuck-reader.ts": `
+    import { actor, Pool } from "plasmid-store/tasks";
+    const Model = actor(import.meta, "Model", class { *tokens() { for (;;) yield 1; } ping() {} });
+    if (import.meta.main) {
+      await Pool.open("stuck", { workers: 0, capacity: "16MiB", lifetime: "last-close" });
+      const model = await Model.create();
+      for await (const _ of model.tokens()) await model.ping();
     }`,
   "exits-blocked.ts": `
     import { existsSync, writeFileSync } from "node:fs";
@@ -73,4 +92,24 @@ test.each(["log", "error"])(
 test("the stderr of a task is printed if the application exits before its event loop has seen it", async () => {
   const child = app.spawn(["sh", "-c", '"$0" exits-blocked.ts 2>&1', process.execPath]);
   expect(await child.stdout.text()).toBe("last words");
+}, 60_000);
+
+test("a line of JSON gets no prefix", async () => {
+  const output = await app.spawn([process.execPath, "json.ts"]).stdout.text();
+  const lines = output
+    .trimEnd()
+    .replaceAll(/\(log, pid \d+\)/g, ">")
+    .split("\n");
+  expect(lines.filter(line => !line.startsWith("> "))).toEqual(['{"level":"info"}', "[1,2]"]);
+  expect(lines).toContain("> 42");
+});
+
+test("an actor warns if its generator and a call that its reader awaits wait for each other", async () => {
+  await using child = app.spawn([process.execPath, "stuck-reader.ts"], timeoutsEnv({ actorWarningMs: 50 }));
+  let text = "";
+  for await (const chunk of child.stderr.pipeThrough(new TextDecoderStream())) {
+    text += chunk;
+    if (text.includes("concurrency")) break;
+  }
+  expect(text).toContain('the generator "Model.tokens" waits for its reader, and a call of "ping" waits for');
 }, 60_000);

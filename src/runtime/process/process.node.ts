@@ -100,3 +100,5 @@ export function uptimeMs(): number {
 export function unixMs(): number {
   return Math.floor(performance.timeOrigin + uptimeMs());
 }
+
+export const warningsBypassConsole: boolean = false;

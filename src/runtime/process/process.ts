@@ -76,3 +76,6 @@ export function unixMs(): number {
   // Fake timers don't affect the timestamp in a version 7 UUID.
   return Bun.randomUUIDv7("buffer").readUIntBE(0, 6);
 }
+
+/** Whether the runtime's listener for warnings writes to `process.stderr` instead of the console. */
+export const warningsBypassConsole: boolean = true;

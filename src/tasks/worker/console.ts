@@ -1,6 +1,8 @@
 import { fstatSync } from "node:fs";
 import type { Writable, WritableOptions } from "node:stream";
+import { attempt } from "../../base/attempt.ts";
 import { STDERR, STDOUT, writeOutput } from "../../base/system/write-all.ts";
+import { warningsBypassConsole } from "../../runtime/process/process.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { currentJob, taskContext } from "../client/context.ts";
 import { thisNode } from "../protocol/failure.ts";
@@ -69,7 +71,7 @@ const CONSOLE_METHODS =
 
 type ConsoleMethods = Record<string, (...args: unknown[]) => void>;
 
-/** Patches `console` to prefix each line with the task and PID, because all workers share the same output. */
+/** Patches `console` to prefix each line but JSON with the task and PID, because all workers share the same output. */
 export function prefixConsole(onLines: LineListener): void {
   let prefixed: ConsoleMethods | undefined;
   // A task may replace the global, which `node:console` would then return.
@@ -97,8 +99,8 @@ function printWarningsAtOnce(onLines: LineListener): void {
   const printed = new WeakSet<Error>();
   const listener = (warning: Error) => printed.has(warning) || printNow(warning);
   const printNow = (warning: Error) => {
-    // Only Bun's listener bypasses the console. On Node.js, a disabled warning must not create the stream.
-    if (process.versions.bun === undefined) return printWarning(warning);
+    // A disabled warning must not create the stream needlessly.
+    if (!warningsBypassConsole) return printWarning(warning);
     const { write } = process.stderr;
     process.stderr.write = text => prefixingStream(STDERR, onLines).write(text);
     try {
@@ -133,6 +135,11 @@ function processName(): string {
   return thisNode.name === undefined ? `pid ${process.pid}` : `pid ${process.pid}, node ${thisNode.name}`;
 }
 
+/** Whether a line is a JSON object or array, which log collectors parse. `console.log([1])` has a space in it, and is none. */
+function isJson(line: string): boolean {
+  return /^(?:\{|\[\S)/.test(line) && /[}\]]\s*$/.test(line) && attempt(() => JSON.parse(line)) !== undefined;
+}
+
 function prefixingStream(fd: number, onLines: LineListener): Writable {
   return createStream({
     decodeStrings: false,
@@ -140,7 +147,7 @@ function prefixingStream(fd: number, onLines: LineListener): Writable {
       const context = taskContext();
       const name = context === undefined ? `(${processName()})` : `(${context.task}, ${processName()})`;
       const lines = String(text).replace(/\n$/, "").split("\n");
-      const prefixed = `${lines.map(line => `${name} ${line}`).join("\n")}\n`;
+      const prefixed = `${lines.map(line => (isJson(line) ? line : `${name} ${line}`)).join("\n")}\n`;
       if (print(fd, prefixed)) onLines(prefixed, fd === STDERR);
       done();
     },
