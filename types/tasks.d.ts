@@ -298,7 +298,7 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
    */
   get isConnected(): boolean;
   /**
-   * Counts this client's tasks, excluding nested ones. The count of running tasks can be up to 100 ms old, the others 5 ms.
+   * Counts this client's tasks and actor calls, excluding nested ones. The running count can be up to 100 ms old, the others 5 ms.
    *
    * @example
    * ```ts
@@ -416,7 +416,7 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
    */
   static connect(name: string, options?: ConnectOptions): Promise<ConnectedPool>;
   /**
-   * Returns the current task counts.
+   * Returns the current counts of tasks and actor calls.
    *
    * @example
    * ```ts
@@ -574,13 +574,13 @@ export interface PoolOptions extends OpenOptions {
   keepAlive?: boolean;
 }
 
-/** A pool's task counts. */
+/** The counts of a pool's tasks and actor calls. */
 export interface Progress {
-  /** Tasks not yet assigned to a worker. */
+  /** Those not yet assigned to a worker, or queued behind other calls of their actor. */
   readonly waiting: number;
-  /** Tasks assigned to a worker. */
+  /** Those assigned to a worker, or started by their actor. */
   readonly running: number;
-  /** Finished tasks, including failed ones. */
+  /** Finished ones, including failed ones. */
   readonly done: number;
   readonly failed: number;
 }

@@ -287,7 +287,7 @@ export class Pool extends PoolClient implements AsyncDisposable {
   }
 
   /**
-   * Returns the current task counts.
+   * Returns the current counts of tasks and actor calls.
    *
    * @example
    * ```ts
@@ -295,8 +295,8 @@ export class Pool extends PoolClient implements AsyncDisposable {
    * ```
    */
   progress(): Progress {
-    const { progress } = this.#host;
-    return { ...progress, waiting: progress.waiting + this.sender.deferred.taskCount };
+    const progress = this.#host.progressWithCalls;
+    return { ...progress, waiting: progress.waiting + this.sender.deferred.all.size };
   }
 
   /**

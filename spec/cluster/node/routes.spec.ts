@@ -103,6 +103,7 @@ describe.skipIf(withoutDirectory)("the routes of a cluster", () => {
       ["tasks/call-actor", { epoch: "a", parts: [] }],
       ["tasks/count-calls", { client: 1, max: 1 }],
       ["tasks/end-actor", { number: 1 }],
+      ["tasks/waiting", null],
       ["tasks/displaced", null],
       ["tasks/keep", [String(ref)]],
       ["tasks/gate", { gate: String(ref), goesOn: false }],

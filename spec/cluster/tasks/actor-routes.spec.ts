@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { root } from "../../../scripts/paths.ts";
 import { type ConnectedPool, Pool } from "../../../src/tasks/index.ts";
 import { withoutDirectory } from "../../support/directory.ts";
+import { testDeadlocks, testProgress } from "../../tasks/actor-checks.ts";
+import { Cycler } from "../../tasks/cyclic-actors.ts";
 import { testGeneratorMethods } from "../../tasks/stream-checks.ts";
 import { Tokens } from "../../tasks/streaming-actors.ts";
 import { TestCluster } from "../cluster.ts";
@@ -29,6 +31,20 @@ describe.skipIf(withoutDirectory)("in a cluster", () => {
     ["created on another node", true, {}],
     ["created on a second node and placed on a third", true, GPU],
   ])("an actor that was %s", (_, isOfOther, placement) => {
+    const createCycler = async (creator = isOfOther ? other : pool, options: object = placement) => {
+      const name = crypto.randomUUID();
+      await Cycler.create({ ...options, name, pool: creator });
+      return await Cycler.lookup(name);
+    };
+    testProgress(
+      () => pool!,
+      () => createCycler(),
+      !isOfOther,
+    );
+    testDeadlocks(
+      () => createCycler(),
+      () => createCycler(pool, {}),
+    );
     testGeneratorMethods(
       () => pool!,
       async options => {

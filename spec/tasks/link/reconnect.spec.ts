@@ -98,8 +98,8 @@ test("after kill -9, idempotent tasks run again, the others fail, and new calls 
   expect(await stale).toBeInstanceOf(ActorDiedError);
   expect((await stale).message).toMatch(/server has restarted/);
   expect(await (await created).add(1)).toBe(6);
-  await until(() => pool.progress().done === 15);
-  expect(pool.progress()).toEqual({ waiting: 0, running: 0, done: 15, failed: 4 });
+  await until(() => pool.progress().done === 17);
+  expect(pool.progress()).toEqual({ waiting: 0, running: 0, done: 17, failed: 5 });
   expect([runsIn(log), pool.workers, pool.isConnected]).toEqual([2, 2, true]);
 });
 

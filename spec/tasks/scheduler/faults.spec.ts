@@ -53,7 +53,7 @@ test("an actor can submit tasks to a pool without workers", async () => {
   await using pool = await open("actor-inline", { workers: 0 });
   await using owner = await Owner.create();
   expect(await owner.addAndIncrement(5)).toBe(6);
-  expect(pool.progress().done).toBe(1);
+  expect(pool.progress().done).toBe(2);
 });
 
 test("a pool can close while a task is in an infinite loop", async () => {

@@ -10,7 +10,7 @@ import type { TaskDeps } from "./deps.ts";
 import { collectResults } from "./results.ts";
 import { type CallsOf, checkStates, type DoneCall, type SentActorCall, TaskPath } from "./task-messages.ts";
 
-interface Call extends Pick<MethodCall, "method" | "args" | "result" | "first" | "origin" | "owner"> {
+interface Call extends Pick<MethodCall, "method" | "args" | "result" | "first" | "origin" | "owner" | "client"> {
   readonly number: number;
   readonly node: string;
   readonly actor: number;
@@ -39,7 +39,7 @@ export class ActorCalls {
     this.#deps = deps;
   }
 
-  call(address: ActorAddress, { method, args, result, first, caller, owner, needs, origin }: MethodCall): void {
+  call(address: ActorAddress, { method, args, result, first, caller, owner, client, needs, origin }: MethodCall): void {
     const [number, node, end] = [++this.#lastNumber, address.node!, Promise.withResolvers<void>()];
     // Format the refs before changing any state: this can time out on the store's lock, and the host then retries.
     const refs = {
@@ -59,6 +59,7 @@ export class ActorCalls {
       first,
       origin,
       owner,
+      client,
       end,
       isSent: false,
       cancels: 0,
@@ -68,6 +69,10 @@ export class ActorCalls {
     this.#byResult.set(refKey(result), call);
     if (!this.#unsent.has(node)) queueMicrotask(() => void this.#send(node));
     this.#unsent.getOrInsert(node, []).push(sent);
+  }
+
+  get all(): Iterable<Call> {
+    return this.#calls.values();
   }
 
   /** Cancels the call that produces `result`, if there is one. */
@@ -163,12 +168,12 @@ export class ActorCalls {
     this.#deps.peers.send(call.node, TaskPath.CANCEL, message).catch(() => (call.isCancelDue = true));
   }
 
-  #finish(store: Store, node: string, { number, slots }: DoneCall): void {
+  #finish(store: Store, node: string, { number, slots, hasFailed }: DoneCall): void {
     const call = this.#calls.get(number);
     if (call?.node !== node) return;
     if (!call.isSent) this.#locateStream(call);
     collectResults(store, this.#deps.receiver, [call.result], node, slots);
-    this.#end(call);
+    this.#end(call, hasFailed);
   }
 
   #lose(number: number, what: string): void {
@@ -180,10 +185,11 @@ export class ActorCalls {
       resultsOf(call),
       new Failure({ kind: "actor", message, task: call.method, pid: 0 }),
     );
-    this.#end(call);
+    this.#end(call, true);
   }
 
-  #end({ number, args, result, end }: Call): void {
+  #end({ number, args, result, client, end }: Call, hasFailed: boolean): void {
+    this.#deps.host.countCall(client, hasFailed);
     this.#calls.delete(number);
     this.#byResult.delete(refKey(result));
     for (const ref of [args, result]) this.#deps.host.release(ref);

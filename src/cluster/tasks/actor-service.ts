@@ -1,9 +1,11 @@
 import { WaitGroup } from "../../base/async/wait-group.ts";
+import { attempt } from "../../base/attempt.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { inNextTurn, now, startTimeout } from "../../runtime/time/clock.ts";
 import { gateOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
+import { errorIn } from "../../tasks/protocol/arguments.ts";
 import { cancelledCall, failureOf, rejectResults } from "../../tasks/protocol/failure.ts";
 import { resultsOf } from "../../tasks/protocol/task-call.ts";
 import { CALL_DEDUPLICATION_MS } from "../timeouts.ts";
@@ -139,7 +141,8 @@ export class ActorService {
     store.wait([promised]).then(
       () => {
         for (const ref of needs ?? []) this.#deps.host.release(ref);
-        entry.end = { number, slots: [promised.slot >>> 0] };
+        const error = attempt(() => gateOf(store).tryNow(store => errorIn(store, promised)));
+        entry.end = { number, slots: [promised.slot >>> 0], hasFailed: error !== undefined };
         if (caller.outbox.push(entry.end) > 1) return;
         this.reports.add();
         inNextTurn(() => void this.#report(caller).finally(() => this.reports.done()));

@@ -7,9 +7,10 @@ import { gateOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { resumeStream } from "../../tasks/client/stream.ts";
 import type { EndingActor } from "../../tasks/host/actors.ts";
+import { waitingCalls } from "../../tasks/host/deadlocks.ts";
 import type { Placement } from "../../tasks/host/task-host.ts";
 import { TaskError } from "../../tasks/protocol/errors.ts";
-import type { ActorAddress, FoundActor } from "../../tasks/protocol/messages.ts";
+import type { ActorAddress, FoundActor, WaitingCall } from "../../tasks/protocol/messages.ts";
 import type { ActorCommand, TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";
 import {
@@ -29,7 +30,14 @@ import { ModuleBundles } from "./module-bundles.ts";
 import { HeldResults } from "./results.ts";
 import { isQuiet } from "./state-machine/machine.ts";
 import { awaitedBy, remoteBlockersOf } from "./state-machine/routing.ts";
-import { type BundleReply, checkDisplaced, checkFoundActor, TaskPath, type TaskRequests } from "./task-messages.ts";
+import {
+  type BundleReply,
+  checkDisplaced,
+  checkFoundActor,
+  checkWaitingCalls,
+  TaskPath,
+  type TaskRequests,
+} from "./task-messages.ts";
 import { type CommonPath, codeOfNode, type TaskNode } from "./task-node.ts";
 import { TaskQueue } from "./task-queue.ts";
 
@@ -118,6 +126,13 @@ export class ClusterTasks implements Placement {
     const nodes = [...new Set([...byOwner.keys(), ...members.keys()])].filter(node => node !== this.node);
     const answers = nodes.map(node => ask(node).catch(() => byOwner.get(node)?.map(({ actor }) => actor) ?? []));
     return (await Promise.all(answers)).flat();
+  }
+
+  async waitingCalls(): Promise<WaitingCall[]> {
+    const ask = async (node: string) => checkWaitingCalls(await this.#deps.peers.send(node, TaskPath.WAITING, null));
+    const nodes = this.#deps.peers.ids().filter(node => node !== this.node);
+    // Without the calls of a node, no cycle through it is found.
+    return (await Promise.all(nodes.map(node => ask(node).catch(() => [])))).flat();
   }
 
   allowOverflow(needs: readonly ObjectRef[] | undefined): void {
@@ -278,6 +293,7 @@ export class ClusterTasks implements Placement {
       const wasThere = (id: string) => actorRegistry.withId(id)!.endedActor.node === this.nameOf(peer);
       return actors.filter(({ id, state }) => state !== "running" && wasThere(id));
     },
+    [TaskPath.WAITING]: (_, __, store) => waitingCalls(this.#deps.host, store),
     [TaskPath.KEEP]: (refs, _, store) =>
       refs.some(ref => this.#deps.host.actorRegistry.isInUse(store, ObjectRef.parse(ref))),
   };

@@ -107,7 +107,7 @@ export class GuestActor implements ActorJob {
     };
     const ended = cell && new AbortController();
     if (cell !== undefined) store.wait([cell], { signal: ended!.signal }).then(announce, ignore);
-    const onEnd = (isReturned: boolean) => {
+    const onEnd = (isReturned: boolean, hasFailed: boolean) => {
       ended?.abort();
       this.#results.delete(number);
       // The owner frees the original.
@@ -115,7 +115,7 @@ export class GuestActor implements ActorJob {
       for (const ref of needs) host.release(ref);
       if (!isReturned) {
         announce();
-        return this.#report({ called: number }, result);
+        return this.#report({ called: number, hasFailed }, result);
       }
       for (const [i, ref] of resultsOf({ result, first: unannounced }).entries()) {
         const owner = { node: this.#guest.client.owner, slot: refAt(resultsOf(sent)[i]!).slot };
@@ -126,7 +126,7 @@ export class GuestActor implements ActorJob {
     const takeBack = (mayHaveStarted: boolean) => {
       const isSpent = resultsOf({ result, first }).some(ref => !isPending(store, ref));
       if (isSpent || (mayHaveStarted && !sent.loan!.isRetryable)) return false;
-      onEnd(true);
+      onEnd(true, false);
       this.#report({ returned: { number, mayHaveStarted } });
       return true;
     };

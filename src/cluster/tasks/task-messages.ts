@@ -10,6 +10,7 @@ import {
   isActorStatus,
   isJobOptions,
   isRefWords,
+  isWaitingCall,
   MAX_RESULTS,
 } from "../../tasks/protocol/messages.ts";
 import { validator } from "../objects/protocol-error.ts";
@@ -43,6 +44,8 @@ export const TaskPath = {
   KEEP: "/v1/cluster/tasks/keep",
   /** Asks for the actors that last ran on the sender, and do not run now. */
   DISPLACED: "/v1/cluster/tasks/displaced",
+  /** Asks for the receiver's actor calls that may be part of a deadlock. */
+  WAITING: "/v1/cluster/tasks/waiting",
 } as const;
 
 const isStrings = is.array(is.string);
@@ -102,6 +105,7 @@ const isActorReport = is.object({
   status: is.optional<ActorStatus>(isActorStatus),
   yielded: is.optional(is.count),
   called: is.optional(is.count),
+  hasFailed: is.optional(is.boolean),
   returned: is.optional(is.object({ number: is.count, mayHaveStarted: is.boolean })),
   error: is.optional(is.string),
 });
@@ -173,7 +177,7 @@ const isActorCall = is.object({
 
 /** A finished actor call. `slots` locates its result in the object table of the actor's node. */
 export type DoneCall = is.Shape<typeof isDoneCall>;
-const isDoneCall = is.object({ number: is.count, slots: isNumbers });
+const isDoneCall = is.object({ number: is.count, slots: isNumbers, hasFailed: is.boolean });
 
 /** The state of a call on the actor's node. */
 export type CallState = "running" | "unknown" | DoneCall;
@@ -199,6 +203,7 @@ const REQUEST_SCHEMAS = {
   [TaskPath.END_ACTOR]: is.object({ number: is.count, waitMs: is.optional(is.count) }),
   [TaskPath.KEEP]: isStrings,
   [TaskPath.DISPLACED]: is.anything,
+  [TaskPath.WAITING]: is.anything,
 };
 
 export type TaskPath = (typeof TaskPath)[keyof typeof TaskPath];
@@ -220,6 +225,7 @@ export type BundleReply = ReturnType<typeof checkBundleReply>;
 export const checkBundleReply = validator("a bundle", is.object({ isBuilt: is.boolean, text: is.string }));
 
 export const checkNumbers = validator("a list of numbers", isNumbers);
+export const checkWaitingCalls = validator("a list of calls", is.array(isWaitingCall));
 export const checkStates = validator("states of calls", is.array(isCallState));
 
 const isDisplaced = is.object({ id: is.string, type: is.string, name: is.optional(is.string), isDetached: is.boolean });

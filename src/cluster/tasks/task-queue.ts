@@ -277,7 +277,7 @@ export class TaskQueue implements ClusterQueue {
   #onReport(
     { call: { actor } }: Job,
     node: string,
-    { status, yielded, called, returned, error }: ActorReport,
+    { status, yielded, called, hasFailed = true, returned, error }: ActorReport,
     sent?: SentResults,
   ): void {
     const { host, store, peers } = this.#deps;
@@ -287,7 +287,7 @@ export class TaskQueue implements ClusterQueue {
       this.#store(streaming.method, [streaming.first], node, sent);
     if (returned !== undefined) actor?.onReturned?.(returned.number, returned.mayHaveStarted);
     if (called === undefined) return;
-    actor?.onCalled?.(called, call => {
+    actor?.onCalled?.(called, hasFailed, call => {
       const { method: task, result } = call;
       host.observer?.onActorCall(task, result);
       if (sent !== undefined) return this.#store(task, [result], node, sent);

@@ -109,6 +109,7 @@ const MESSAGES: Readonly<Record<string, { about: string; answer: Answer }>> = {
     taskMessage(TaskPath.CALL_ACTOR, "Calls actors for another node."),
     taskMessage(TaskPath.COUNT_CALLS, "Counts the unfinished subtasks of another node's client."),
     taskMessage(TaskPath.END_ACTOR, "Stops an actor for another node."),
+    taskMessage(TaskPath.WAITING, "Returns the actor calls that may be part of a deadlock."),
     taskMessage(TaskPath.DISPLACED, "Returns the actors that have left a draining node, and do not run again yet."),
     taskMessage(TaskPath.KEEP, "Returns whether another node's objects are in use here, or only cached."),
   ]),

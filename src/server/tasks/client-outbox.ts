@@ -8,14 +8,13 @@ import { COUNT_REPORT_DELAY_MS } from "../../tasks/timeouts.ts";
 const MAX_BUFFERED_BYTES = 1 << 20;
 
 /**
- * Sends a host's messages to one client. Results wake the client through the store, so the `taken` and `ended` counts
+ * Sends a host's messages to one client. Results wake the client through the store, so the counts of calls
  * are only bookkeeping. If the client allows it, they are delayed briefly and sent in batches.
  */
 export class ClientOutbox {
   readonly #connection: Pick<Connection, "bufferedBytes" | "write">;
   #isUnhurried = false;
-  #taken = 0;
-  #ended = 0;
+  #counts = { taken: 0, ended: 0, returned: 0 };
   #otherWorkers: number | undefined;
   readonly #flushLater = coalesced(() => this.flush(), COUNT_REPORT_DELAY_MS);
 
@@ -44,17 +43,19 @@ export class ClientOutbox {
   };
 
   flush(): void {
-    if (this.#taken + this.#ended === 0) return;
-    const taken = this.#taken === 0 ? "" : jsonLineOf({ taken: this.#taken });
-    this.#connection.write(this.#ended === 0 ? taken : taken + jsonLineOf({ ended: this.#ended }));
-    this.#taken = 0;
-    this.#ended = 0;
+    const { taken, ended, returned } = this.#counts;
+    if (taken + ended + returned === 0) return;
+    const lines = Object.entries(this.#counts).map(([kind, count]) => (count > 0 ? jsonLineOf({ [kind]: count }) : ""));
+    this.#connection.write(lines.join(""));
+    this.#counts = { taken: 0, ended: 0, returned: 0 };
   }
 
   /** Adds a message's count to the pending batch. Returns false if the message must be sent immediately. */
   #add(message: ToClient): boolean {
-    if ("taken" in message) this.#taken += message.taken;
-    else if ("ended" in message && message.failed === undefined) this.#ended += message.ended;
+    if ("taken" in message) this.#counts.taken += message.taken;
+    else if ("failed" in message) return false;
+    else if ("ended" in message) this.#counts.ended += message.ended;
+    else if ("returned" in message) this.#counts.returned += message.returned;
     else return false;
     return true;
   }

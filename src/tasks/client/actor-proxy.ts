@@ -2,6 +2,7 @@ import { race } from "../../base/async/race.ts";
 import { InvalidArgumentError, NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import { watchProxies } from "../../gc/thread.ts";
+import type { BareRef } from "../../object/bare-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { inEmptyContext } from "../../runtime/context/empty-context.ts";
 import { ActorDiedError } from "../protocol/errors.ts";
@@ -15,6 +16,7 @@ import {
   streamWithin,
 } from "./actor-call.ts";
 import { mayHaveMethod } from "./actor-members.ts";
+import { currentWatcher } from "./awaited-calls.ts";
 import type { PoolClient } from "./client.ts";
 import { currentContext } from "./context.ts";
 import { findPool } from "./current.ts";
@@ -148,13 +150,16 @@ export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimit
   const promiseMethod =
     (method: string) =>
     (...args: readonly unknown[]) => {
+      const results: BareRef[] = [];
       const read =
         limits === undefined
-          ? (pool.callActor(actor, method, args, "run") as Promise<unknown>)
+          ? (pool.callActor(actor, method, args, "run", results) as Promise<unknown>)
           : pool.get(refMethod(method)(...args));
-      const value: Promise<unknown> & { [Symbol.asyncIterator]?: unknown } = actor.isPlaced
+      let value: Promise<unknown> & { [Symbol.asyncIterator]?: unknown } = actor.isPlaced
         ? untilCancelled(read.catch(rethrowLoss.bind(undefined, method)), actor.token && creator) // A closure would retain the actor.
         : read;
+      // A call with limits ends by itself, even in a deadlock.
+      if (limits === undefined) value = currentWatcher()?.watch(value, method, results) ?? value;
       value[Symbol.asyncIterator] = rejectIteration;
       return value;
     };

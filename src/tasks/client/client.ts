@@ -383,8 +383,14 @@ export abstract class PoolClient implements TaskPool {
     if (signal !== undefined) this.#signals.watch(signal, results[0]!);
   }
 
-  /** @internal Returns a ref to the result of a "call", a promise for the value of a "run", or a `RefStream`. */
-  callActor(actor: ActorId, method: string, args: readonly unknown[], form: "call" | "run" | "stream"): unknown {
+  /** @internal Returns a ref to the result of a "call", a promise for the value of a "run", or a `RefStream`. Fills `results`. */
+  callActor(
+    actor: ActorId,
+    method: string,
+    args: readonly unknown[],
+    form: "call" | "run" | "stream",
+    results: BareRef[] = [],
+  ): unknown {
     const kind = form === "stream" ? "call" : form;
     const key = keyOf(actor);
     const own = this.beginCall(key);
@@ -393,7 +399,6 @@ export abstract class PoolClient implements TaskPool {
     const pending = pendingRefs(this.store, args);
     const needs = pending.length === 0 ? undefined : pending.map(ref => refsOf(this.store).borrow(ref));
     const [caller, actorCall] = [currentCaller(), currentContext()?.call];
-    const results: BareRef[] = [];
     let stored: ObjectRef | undefined;
     const send = (args: ObjectRef) => {
       stored = args;

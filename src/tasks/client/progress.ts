@@ -2,13 +2,13 @@ import { isTerminal, STDERR } from "../../base/system/write-all.ts";
 import { ProgressLine, progressBar } from "../../base/text/progress-line.ts";
 import { startInterval } from "../../runtime/time/clock.ts";
 
-/** A pool's task counts. */
+/** The counts of a pool's tasks and actor calls. */
 export interface Progress {
-  /** Tasks not yet assigned to a worker. */
+  /** Those not yet assigned to a worker, or queued behind other calls of their actor. */
   readonly waiting: number;
-  /** Tasks assigned to a worker. */
+  /** Those assigned to a worker, or started by their actor. */
   readonly running: number;
-  /** Finished tasks, including failed ones. */
+  /** Finished ones, including failed ones. */
   readonly done: number;
   readonly failed: number;
 }

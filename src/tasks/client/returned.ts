@@ -26,12 +26,16 @@ export function whenReturned<V, T>(run: () => V | PromiseLike<V>, capture: (valu
   if (!isThenable(returned)) return capture(returned);
   const promise = Promise.resolve(returned) as Promise<V>;
   if (isFulfilled(promise)) return capture(peek(promise));
+  return awaitReturned(promise, capture);
+}
+
+/** In a stack trace, this frame shows that the call waits for the frames above it. */
+export async function awaitReturned<V, T>(promise: Promise<V>, capture: (value: V) => T): Promise<T> {
   const token = {};
   uncaptured.add(token);
-  return promise.then(value => {
-    uncaptured.delete(token);
-    return capture(value);
-  });
+  const value = await promise;
+  uncaptured.delete(token);
+  return capture(value);
 }
 
 /**

@@ -63,7 +63,7 @@ export class GroupHost {
     state.open("process", now());
     this.queue = new ActorQueue(services.store, this.#settings.type, state, {
       send: calls => this.#onReady(calls),
-      onFinished: call => services.onFinished(call),
+      onFinished: services.onFinished,
       cancelTask: () => undefined,
     });
     for (const actor of actors) {
@@ -72,9 +72,14 @@ export class GroupHost {
     }
   }
 
+  /** The actors that may still take its calls. */
+  get members(): ActorHost[] {
+    return [...this.#members.keys()];
+  }
+
   call(request: MethodCall): void {
     if (this.ended !== undefined) {
-      refuseCall(this.#services.store, request, this.ended);
+      refuseCall(this.#services, request, this.ended);
       return;
     }
     const call: GroupCall = {

@@ -1,7 +1,7 @@
 import { pause, race } from "../../base/async/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { warn } from "../../base/warnings.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { idText, type ObjectRef, refAt } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { now, sleep, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { random } from "../../runtime/values/random.ts";
@@ -47,6 +47,8 @@ import { ActorProcess, type ActorProcesses, type ProcessEvents } from "./actor-p
 import { ActorQueue, type Call } from "./actor-queue.ts";
 import type { Client } from "./clients.ts";
 
+const MAX_DEPENDENCES = 10_000;
+
 /** What the host needs to start or restart an actor. */
 export interface ActorSettings extends ActorSource, ActorPlan {
   /** The constructor's stored argument list. */
@@ -77,7 +79,9 @@ export interface ActorServices {
   hasEnded(client: number): boolean;
   awaitedBy(job: Job): string | undefined;
   log(event: string, details: Record<string, unknown>): void;
-  onFinished(call: MethodCall): void;
+  /** Called for each new actor. */
+  onAdd(): void;
+  onFinished(call: MethodCall, hasFailed: boolean): void;
   onRequest(message: FromClient, from: Client, actor: ActorHost): void;
 }
 
@@ -153,7 +157,8 @@ export class ActorHost {
   /** Why the last instance has ended, until the next one runs. */
   #lossReason: string | undefined;
   #deaths = 0;
-  #isRunning = false;
+  /** Whether an instance has been constructed, and has not died. */
+  isRunning = false;
   #isPaused = false;
   /** Its instance on another node has returned a call, and so is restarting or leaving. */
   #hasReturnedCall = false;
@@ -174,8 +179,8 @@ export class ActorHost {
     this.#state = new ActorState(settings, settings.usedRestarts);
     this.queue = new ActorQueue(services.store, settings.type, this.#state, {
       send: calls => this.#send(calls),
-      onFinished: call => {
-        services.onFinished(call);
+      onFinished: (call, hasFailed) => {
+        services.onFinished(call, hasFailed);
         this.onChange(call);
       },
       cancelTask: (store, result) => {
@@ -197,7 +202,7 @@ export class ActorHost {
 
   /** Whether an instance takes calls now. */
   get isAvailable(): boolean {
-    return this.#isRunning && this.#state.target !== undefined && !this.#hasReturnedCall;
+    return this.isRunning && this.#state.target !== undefined && !this.#hasReturnedCall;
   }
 
   get isLocal(): boolean {
@@ -227,7 +232,7 @@ export class ActorHost {
     const job = this.#job;
     const node = job?.node && { node: this.#services.nameOf(job.node) };
     const isWaiting = this.settings.placement !== undefined && job?.state !== "hosting" && !node;
-    const state = isWaiting ? "waiting" : this.#isRunning ? "running" : this.isStarting ? "starting" : "restarting";
+    const state = isWaiting ? "waiting" : this.isRunning ? "running" : this.isStarting ? "starting" : "restarting";
     const awaited = isWaiting && job && this.#services.awaitedBy(job);
     const note = [this.#lossReason, awaited && `waits for ${awaited}`].filter(Boolean).join("; ");
     const pid = state === "running" || this.#process !== undefined ? this.#pid : 0;
@@ -238,7 +243,8 @@ export class ActorHost {
   /** The origin of the calls that this actor makes during its own call `number`. */
   originOf(number = CONSTRUCTOR_CALL): MethodCall["origin"] {
     const [call, deaths] = [this.#state.calls.get(number), this.#deaths];
-    return { pid: this.#pid, isInterrupted: () => call?.isCancelled || call?.isAborted || this.#deaths > deaths };
+    const isInterrupted = () => call?.isCancelled || call?.isAborted || this.#deaths > deaths;
+    return { pid: this.#pid, source: `${this.number} ${number}`, isInterrupted };
   }
 
   get exitReason(): ActorExit {
@@ -343,7 +349,7 @@ export class ActorHost {
       for (const call of this.#state.close("lost")) this.#fail(call, this.exitReason);
       for (const call of this.#state.calls.values()) {
         if (guest === undefined) this.#fail(call, this.exitReason);
-        else this.queue.remove(call, true);
+        else this.queue.remove(call, "returned");
       }
       if (this.isAbandoned) this.queue.cancelSubtasks();
       guest?.onExit(this.exitReason);
@@ -414,12 +420,19 @@ export class ActorHost {
       this.queue.keepSubtasks(CONSTRUCTOR_CALL);
       this.#open("process", outcome.value);
     },
-    onCalled: numbers => {
+    onCalled: ({ called, failed }) => {
       const time = now();
-      for (const number of numbers) {
+      for (const number of called) {
         const call = this.#state.calls.get(number);
-        if (call?.state === "sent") this.queue.finish(call, time);
+        if (call?.state === "sent") this.queue.finish(call, time, failed?.includes(number) === true);
       }
+    },
+    onAwait: ({ job, result, dependence }) => {
+      const call = this.#state.calls.get(job);
+      if (call === undefined) return;
+      // A method that makes one slow call after another would otherwise collect their entries.
+      if (call.dependences === undefined || call.dependences.size > MAX_DEPENDENCES) call.dependences = new Map();
+      call.dependences.set(idText(refAt(result)), dependence);
     },
     onThrew: ({ threw, error, durationMs }) => this.#record(threw, error, durationMs),
     onRequest: (message, from) => this.#services.onRequest(message, from, this),
@@ -439,7 +452,7 @@ export class ActorHost {
   #open(target: "process" | "node", traits: ActorTraits): void {
     if (this.#lossReason !== undefined) this.#log("actor restarted");
     this.#lossReason = undefined;
-    this.#isRunning = true;
+    this.isRunning = true;
     this.traits = traits;
     this.#hasWarned = false;
     this.#hasReturnedCall = false;
@@ -459,7 +472,7 @@ export class ActorHost {
   }
 
   #noteLoss(event: string, why: string, willRestart: boolean): void {
-    this.#isRunning = false;
+    this.isRunning = false;
     this.#deaths++;
     this.#lossReason = withoutFingerprints(why).split("\n", 1)[0];
     this.#log(event, { reason: this.#lossReason, willRestart });
@@ -560,7 +573,7 @@ export class ActorHost {
       host: () => this.start(),
       evict: () => this.onEnd(),
       onStatus: ({ pid, restarts, hasWith, members }) => {
-        if (pid === 0 && this.#isRunning) this.#noteLoss("actor died", `process ${this.#pid} died`, true);
+        if (pid === 0 && this.isRunning) this.#noteLoss("actor died", `process ${this.#pid} died`, true);
         this.#pid = pid;
         this.#node = this.#job?.node && this.#services.nameOf(this.#job.node);
         this.#state.restarts = restarts;
@@ -576,11 +589,11 @@ export class ActorHost {
         if (call?.isCancelled) this.queue.drop(call);
         else if (call) this.#fail(call, { why: `process ${this.#pid} died`, mayRestart: true }, mayHaveStarted);
       },
-      onCalled: (number, collect) => {
+      onCalled: (number, hasFailed, collect) => {
         const call = this.#state.calls.get(number);
         if (call?.state !== "sent") return;
         collect(call.request);
-        this.queue.finish(call, now());
+        this.queue.finish(call, now(), hasFailed);
       },
     };
     const source = { module: this.#currentModule(module), task: type, ...(file !== undefined && { file }) };
@@ -615,9 +628,10 @@ function versions(): typeof import("../code/version.ts") {
 }
 
 /** Fails a call that arrives after its actor has stopped. */
-export function refuseCall(store: GatedStore, call: MethodCall, ended: EndedActor): void {
+export function refuseCall({ store, onFinished }: ActorServices, call: MethodCall, ended: EndedActor): void {
   rejectResults(store, resultsOf(call), actorGone(`${ended.type}.${call.method}`, ended));
   freeArguments(store, call.args);
+  onFinished(call, true);
 }
 
 /** The failure of a call whose actor has stopped or died. */

@@ -13,6 +13,7 @@ import { withoutFingerprints } from "../protocol/definitions.ts";
 import {
   type ActorMessage,
   type ActorTraits,
+  type AwaitReport,
   type FromClient,
   type FromWorker,
   type WorkerReports,
@@ -29,7 +30,8 @@ export interface ActorProcesses extends WorkerSettings {
 export interface ProcessEvents {
   /** Precedes `onExit`, unless the process has died in its constructor. */
   onConstructed(outcome: { readonly value: ActorTraits } | { readonly error: unknown }): void;
-  onCalled(calls: readonly number[]): void;
+  onCalled(report: WorkerReports["called"]): void;
+  onAwait(report: AwaitReport): void;
   onThrew(report: WorkerReports["threw"]): void;
   onRequest(message: FromClient, from: Client): void;
   /** Runs in the store's gate, and so is repeated if the lock is stuck. */
@@ -110,9 +112,10 @@ export class ActorProcess {
     this.#events.onConstructed(outcome);
   }
 
-  readonly #receive = dispatcher<Pick<WorkerReports, "called" | "threw" | "disposed">, [], FromWorker>(
+  readonly #receive = dispatcher<Pick<WorkerReports, "called" | "awaits" | "threw" | "disposed">, [], FromWorker>(
     {
-      called: ({ called }) => this.#events.onCalled(called),
+      called: report => this.#events.onCalled(report),
+      awaits: ({ awaits }) => this.#events.onAwait(awaits),
       threw: report => this.#events.onThrew(report),
       disposed: ({ thrown }) => this.#disposed.resolve(thrown),
     },

@@ -1,12 +1,14 @@
+import { attempt } from "../../base/attempt.ts";
 import { idText, type ObjectRef, refAt } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { type GatedStore, gateOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
+import type { Progress } from "../client/progress.ts";
 import { PendingResults } from "../client/signals.ts";
-import { freeArguments, isPending, outcomeOf } from "../protocol/arguments.ts";
+import { errorIn, freeArguments, isPending, outcomeOf } from "../protocol/arguments.ts";
 import { cancelledCall, type Failure, rejectResults } from "../protocol/failure.ts";
-import { CONSTRUCTOR_CALL } from "../protocol/messages.ts";
+import { CONSTRUCTOR_CALL, type Dependence, type RefWords } from "../protocol/messages.ts";
 import { type MethodCall, resultsOf } from "../protocol/task-call.ts";
 import type { ActorState, QueuedCall } from "../state-machine/actor.ts";
 
@@ -19,12 +21,14 @@ export interface Call extends QueuedCall {
   wait: AbortController | undefined;
   /** Whether it was unfinished when its actor was stopped. */
   isAborted?: boolean;
+  /** What the actor has reported about the calls that it has made meanwhile, by the IDs of their results. */
+  dependences?: Map<string, Dependence>;
 }
 
 export interface QueueEvents {
   send(calls: readonly Call[]): void;
   /** Called when a call has ended, unless it has an `onEnd` of its own. */
-  onFinished(call: MethodCall): void;
+  onFinished(call: MethodCall, hasFailed: boolean): void;
   cancelTask(store: Store, result: ObjectRef): void;
 }
 
@@ -111,13 +115,31 @@ export class ActorQueue {
   fail(call: Call, failure: Failure): void {
     rejectResults(this.#store, resultsOf(call.request), failure);
     this.cancelSubtasks(call.number);
-    this.remove(call, false);
+    this.remove(call, "failed");
   }
 
-  finish(call: Call, time: number): void {
+  finish(call: Call, time: number, hasFailed = this.#hasFailed(call)): void {
     this.state.finish(call, time);
     this.keepSubtasks(call.number);
-    this.remove(call, false);
+    this.remove(call, hasFailed || call.isCancelled ? "failed" : "done");
+  }
+
+  #hasFailed({ request }: Call): boolean {
+    return attempt(() => gateOf(this.#store).tryNow(store => errorIn(store, request.result))) !== undefined;
+  }
+
+  /** Counts the calls that are not removed yet. One whose result is stored is done, even before the actor reports it. */
+  get progress(): Progress {
+    const counts = { waiting: this.state.calls.size, running: 0, done: 0, failed: 0 };
+    for (const call of this.state.calls.values()) {
+      if (counts.running === this.state.concurrency) break;
+      if (call.state !== "sent") continue;
+      counts.waiting--;
+      const isDone = !isPending(this.#store, call.request.result);
+      counts[isDone ? "done" : "running"]++;
+      if (isDone && this.#hasFailed(call)) counts.failed++;
+    }
+    return counts;
   }
 
   /** Forgets a call that goes on in another queue. */
@@ -137,15 +159,15 @@ export class ActorQueue {
     return true;
   }
 
-  /** With `isReturned`, the call has not started, and goes back to the node that has sent it. */
-  remove(call: Call, isReturned: boolean): void {
+  /** A "returned" call has not started, and goes back to the node that has sent it. */
+  remove(call: Call, how: "done" | "failed" | "returned"): void {
     const { args, onEnd } = call.request;
     this.detach(call);
     if (onEnd !== undefined) {
-      onEnd(isReturned);
+      onEnd(how === "returned", how === "failed");
     } else {
       freeArguments(this.#store, args);
-      this.#events.onFinished(call.request);
+      this.#events.onFinished(call.request, how === "failed");
     }
   }
 
@@ -161,6 +183,11 @@ export class ActorQueue {
   /** The results of the unfinished tasks that the actor has submitted. */
   subtasks(): ObjectRef[] {
     return this.#allSubtasks.prune(this.#store).map(words => refAt(words));
+  }
+
+  /** The results of the tasks that an unfinished call has submitted. */
+  subtasksOf(number: number): readonly RefWords[] {
+    return this.#subtasks.get(number)?.prune(this.#store) ?? [];
   }
 
   /** The unfinished calls, except those that were cancelled, or whose caller was. */

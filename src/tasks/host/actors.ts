@@ -126,8 +126,13 @@ export class Actors {
   }
 
   /** Includes the actors that take no more calls, but may be finishing theirs. */
-  get #hosts(): ActorHost[] {
+  get hosts(): ActorHost[] {
     return [...this.#entries.values(), ...this.#ending.values()].map(({ host }) => host);
+  }
+
+  /** Everything that has a queue of calls. */
+  get targets(): (ActorHost | GroupHost)[] {
+    return [...this.hosts, ...this.#groups.values()];
   }
 
   withId(id: string): ActorHost | undefined {
@@ -140,7 +145,7 @@ export class Actors {
 
   /** See `TaskHost.countCalls`. */
   countCalls(owner: number | undefined, max: number, isAll: boolean): number {
-    const calls = [...this.#hosts, ...this.#groups.values()]
+    const calls = this.targets
       .values()
       .flatMap(({ queue }) =>
         isAll ? queue.state.calls.values() : queue.wantedCalls().filter(({ request }) => !request.first),
@@ -151,14 +156,12 @@ export class Actors {
 
   /** The calls that the actors have received, and not reported as finished. */
   sentCalls(): IteratorObject<Call> {
-    return this.#hosts
-      .values()
-      .flatMap(({ queue }) => queue.state.calls.values().filter(call => call.state === "sent"));
+    return this.hosts.values().flatMap(({ queue }) => queue.state.calls.values().filter(call => call.state === "sent"));
   }
 
   /** The results of the unfinished tasks that the actors of this client have submitted. */
   subtasksOf(owner: number): ObjectRef[] {
-    return this.#hosts.flatMap(host => (host.owner === owner ? host.queue.subtasks() : []));
+    return this.hosts.flatMap(host => (host.owner === owner ? host.queue.subtasks() : []));
   }
 
   /** Whether only its handles keep some placed actor alive. They may be garbage. */
@@ -262,6 +265,7 @@ export class Actors {
     const host = new ActorHost(this.#services, number, settings, client);
     host.onEnd = graceMs => void this.end(number, undefined, graceMs);
     this.#entries.set(number, { ...entry, host, retainer: entry.token, denials: 0, isAsking: false });
+    this.#services.onAdd();
     host.start();
     return host;
   }
@@ -304,17 +308,17 @@ export class Actors {
       return;
     }
     const ended = this.#ended.get(actor) ?? { type: "?", why: "it has stopped, or its server has restarted", pid: 0 };
-    refuseCall(this.#store, call, ended);
+    refuseCall(this.#services, call, ended);
   }
 
   /** Cancels the call with this result. Returns false if no actor has it. */
   cancel(store: Store, result: ObjectRef): boolean {
-    return [...this.#hosts, ...this.#groups.values()].some(host => host.cancel(store, result));
+    return this.targets.some(host => host.cancel(store, result));
   }
 
   /** Sends the calls for `results` before this thread blocks until `deadline`. Returns false if one cannot be sent. */
   flushBlocking(store: Store, results: readonly ObjectRef[], deadline: number): boolean {
-    const hosts = this.#hosts;
+    const hosts = this.hosts;
     const groups = [...this.#groups.values()];
     for (const { queue } of groups) queue.flush();
     if (results.some(result => groups.some(({ queue }) => queue.find(result)))) return false;

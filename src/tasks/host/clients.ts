@@ -17,9 +17,9 @@ export interface Client {
 
 interface Entry {
   readonly client: Client;
-  /** Finished jobs not yet reported to the client, and how many of them failed. */
-  ended: number;
-  failed: number;
+  /** Finished jobs and actor calls not yet reported to the client, and how many of them failed. */
+  readonly ended: { count: number; failed: number };
+  readonly returned: { count: number; failed: number };
   /** The running count last reported to the client. */
   running: number;
 }
@@ -28,17 +28,24 @@ interface Entry {
 export class Clients {
   readonly #entries = new Map<number, Entry>();
   readonly #jobs: () => ReadonlyMap<number, Job>;
+  readonly #calls: () => (number | undefined)[];
   #lastNumber = 0;
   readonly #reportLater = coalesced(() => this.#reportRunning(), RUNNING_REPORT_INTERVAL_MS);
 
-  /** `jobs` returns the unfinished jobs. */
-  constructor(jobs: () => ReadonlyMap<number, Job>) {
+  /** `jobs` returns the unfinished jobs, and `calls` the `client` of each actor call that is running, or undefined for one that waits. */
+  constructor(jobs: () => ReadonlyMap<number, Job>, calls: () => (number | undefined)[]) {
     this.#jobs = jobs;
+    this.#calls = calls;
   }
 
   /** Registers a client and returns its number. */
   add(client: Client): number {
-    this.#entries.set(++this.#lastNumber, { client, ended: 0, failed: 0, running: 0 });
+    this.#entries.set(++this.#lastNumber, {
+      client,
+      ended: { count: 0, failed: 0 },
+      returned: { count: 0, failed: 0 },
+      running: 0,
+    });
     return this.#lastNumber;
   }
 
@@ -61,7 +68,7 @@ export class Clients {
   }
 
   /** Emits a warning in this process, and in the clients that submitted the jobs. */
-  warn(jobs: readonly Job[], warning: string, code: WarningCode): void {
+  warn(jobs: readonly Pick<Job, "owner">[], warning: string, code: WarningCode): void {
     warn(code, warning);
     for (const owner of new Set(jobs.map(job => job.owner))) this.send(owner, { warning, code });
   }
@@ -93,16 +100,21 @@ export class Clients {
     this.countEnd(job.owner, job.state !== "done");
   }
 
-  countEnd(owner: number, hasFailed: boolean): void {
+  /** Counts a task as "ended", or an actor call as "returned". */
+  countEnd(owner: number, hasFailed: boolean, kind: "ended" | "returned" = "ended"): void {
     const entry = this.#entries.get(owner);
     if (entry === undefined) return;
-    if (hasFailed) entry.failed++;
-    if (entry.ended++ > 0) return;
-    // Report all tasks that finish in the current tick in one message.
+    const tally = entry[kind];
+    if (hasFailed) tally.failed++;
+    if (tally.count++ > 0) return;
+    // Report all that finish in the current tick in one message.
     queueMicrotask(() => {
-      entry.client.send({ ended: entry.ended, ...(entry.failed > 0 && { failed: entry.failed }) });
-      entry.ended = 0;
-      entry.failed = 0;
+      const { count, failed } = tally;
+      entry.client.send({
+        ...(kind === "ended" ? { ended: count } : { returned: count }),
+        ...(failed > 0 && { failed }),
+      });
+      tally.count = tally.failed = 0;
     });
   }
 
@@ -110,12 +122,14 @@ export class Clients {
     const counts = new Map<number, number>();
     for (const { owner, parent } of this.#jobs().values().filter(isAssigned))
       if (parent === undefined) counts.set(owner, (counts.get(owner) ?? 0) + 1);
+    const calls = this.#calls();
+    for (const client of calls) if (client) counts.set(client, (counts.get(client) ?? 0) + 1);
     for (const [owner, entry] of this.#entries) {
       const running = counts.get(owner) ?? 0;
       if (running !== entry.running) entry.client.send({ running });
       entry.running = running;
     }
     const jobs = this.#jobs().values();
-    if (jobs.some(({ call }) => call.actor === undefined)) this.watch();
+    if (calls.length > 0 || jobs.some(({ call }) => call.actor === undefined)) this.watch();
   }
 }

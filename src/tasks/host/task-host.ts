@@ -31,6 +31,7 @@ import type {
   RefWords,
   Subject,
   SubmitMessage,
+  WaitingCall,
   Welcome,
 } from "../protocol/messages.ts";
 import { type ActorCommand, type MethodCall, resultsOf, type TaskCall } from "../protocol/task-call.ts";
@@ -39,10 +40,12 @@ import { Scheduler, type SchedulerOptions } from "../scheduler/scheduler.ts";
 import { isCancelled } from "../state-machine/cancel.ts";
 import { isAssigned, isOnWorker, type Job } from "../state-machine/job.ts";
 import { fulfilWhenFits } from "../worker/fulfil.ts";
+import { GroupHost } from "./actor-group.ts";
 import type { ActorHost, ActorServices } from "./actor-host.ts";
 import type { ActorProcesses } from "./actor-process.ts";
 import { type ActorReport, Actors, type OtherNodes } from "./actors.ts";
 import { type Client, Clients } from "./clients.ts";
+import { watchDeadlocks } from "./deadlocks.ts";
 
 /** A message names at most this many actors. */
 const MAX_BLOCKERS = 5;
@@ -102,9 +105,12 @@ export interface Placement extends OtherNodes {
   readonly actorCalls: {
     call(actor: ActorAddress, call: MethodCall): void;
     cancel(result: ObjectRef): void;
+    readonly all: Iterable<Pick<MethodCall, "result" | "origin" | "client">>;
     /** The number of this client's unfinished calls that it has not cancelled. */
     countOf(owner: number | undefined): number;
   };
+  /** Collects the `waitingCalls` of the other nodes. */
+  waitingCalls(): Promise<WaitingCall[]>;
   /** Passes a command to the node that has been granted an actor's job. */
   command(job: Job, command: ActorCommand): void;
   /** Counts the calls that a client's tasks and actors have made on other nodes. See `TaskHost.countCalls`. */
@@ -143,7 +149,12 @@ export class TaskHost {
   /** Undefined outside a cluster. */
   placement: Placement | undefined;
   readonly actorRegistry: Actors;
-  readonly clients = new Clients(() => this.scheduler.jobs);
+  readonly clients = new Clients(
+    () => this.scheduler.jobs,
+    () => this.#clientsOfCalls(),
+  );
+  /** The number of finished actor calls. */
+  readonly #calls = { done: 0, failed: 0 };
   readonly #ownsResults: boolean;
   /** Refs to release at the end of this turn. */
   readonly #released: ObjectRef[] = [];
@@ -155,6 +166,7 @@ export class TaskHost {
   /** Tracks the unfinished jobs while `stop` waits for them. */
   #draining: WaitGroup | undefined;
   #blockedWatch: Timeout | undefined;
+  #deadlockWatch: Timeout | undefined;
 
   constructor(store: GatedStore, options: HostOptions) {
     const { workers, directory, inlineStore, served, node, code = false, forwardsLines = false } = options;
@@ -215,8 +227,10 @@ export class TaskHost {
       command: (job, command) => this.placement!.command(job, command),
       nameOf: node => this.placement!.nameOf(node),
       hasEnded: client => this.clients.hasEnded(client),
-      // Even a freed object takes an entry of the object table while there are refs to it.
-      onFinished: ({ args, result, isReceived }) => {
+      onAdd: () => (this.#deadlockWatch ??= watchDeadlocks(this, store)),
+      onFinished: ({ args, result, isReceived, client }, hasFailed) => {
+        this.countCall(client, hasFailed);
+        // Even a freed object takes an entry of the object table while there are refs to it.
         if (isReceived || this.#ownsResults) for (const ref of [args, result]) this.release(ref);
       },
       onRequest: (message, child, actor) => {
@@ -251,6 +265,36 @@ export class TaskHost {
       else if (node !== undefined) sent++;
     }
     return { waiting: count - running - sent, running, done: history.doneCount, failed: history.failedCount };
+  }
+
+  /** Like `progress`, with the calls of this host's actors. */
+  get progressWithCalls(): Progress {
+    const ofGroup = ({ queue }: GroupHost) => ({ waiting: queue.state.calls.size, running: 0, done: 0, failed: 0 });
+    const parts = this.actorRegistry.targets.map(one => (one instanceof GroupHost ? ofGroup(one) : one.queue.progress));
+    parts.push(this.progress);
+    const sum = (key: keyof Progress) => parts.reduce((total, part) => total + part[key], 0);
+    const { done, failed } = this.#calls;
+    return {
+      waiting: sum("waiting"),
+      running: sum("running"),
+      done: done + sum("done"),
+      failed: failed + sum("failed"),
+    };
+  }
+
+  /** Counts a finished actor call. See `MethodCall.client`. */
+  countCall(client: number | undefined, hasFailed: boolean): void {
+    this.#calls.done++;
+    if (hasFailed) this.#calls.failed++;
+    if (client) this.clients.countEnd(client, hasFailed, "returned");
+  }
+
+  #clientsOfCalls(): (number | undefined)[] {
+    const oldest = this.actorRegistry.hosts.flatMap(({ queue: { state } }) => [
+      ...state.calls.values().take(state.concurrency),
+    ]);
+    const local = oldest.map(({ state, request }) => (state === "sent" ? request.client : undefined));
+    return local.concat(Array.from(this.placement?.actorCalls.all ?? [], ({ client }) => client));
   }
 
   get actors(): ActorReport[] {
@@ -384,6 +428,7 @@ export class TaskHost {
 
   async close(actorGraceMs?: number): Promise<void> {
     this.#blockedWatch?.cancel();
+    this.#deadlockWatch?.cancel();
     // The dispose methods of actors may still run tasks.
     this.scheduler.emit({ type: "clear" });
     // The stop hooks of actors and workers run at the same time, so that their limits don't add up.
@@ -425,26 +470,28 @@ export class TaskHost {
       // Negate the client's ID so that it cannot collide with a job number, which is positive.
       const caller = actor?.number ?? sent.caller ?? -owner;
       const origin = actor?.originOf(sent.actorCall) ?? (owner === 0 ? this.originOf(caller) : undefined);
-      this.#attempt(store, method, resultsOf(sent), false, ([result, cell]) => {
+      const isTaken = this.#attempt(store, method, resultsOf(sent), false, ([result, cell]) => {
         // Only its readers may hold a stream.
         if (cell !== undefined) this.release(cell);
         const first = cell && refsOf(store).borrow(cell);
         const args = refsOf(store).bind(refAt(sent.args));
         const needs = sent.needs?.map(words => refsOf(store).borrowAt(words));
-        const owner = actor?.owner ?? (caller > 0 ? this.scheduler.jobs.get(caller)?.owner : -caller);
         this.callActor(address, {
           method,
           args,
           result: result!,
           first,
           caller,
-          owner,
+          owner: actor?.owner ?? (caller > 0 ? this.scheduler.jobs.get(caller)?.owner : -caller),
+          client: owner,
           needs,
           isReceived: true,
           origin,
         });
       });
+      if (!isTaken) this.countCall(owner, true);
       client.send({ taken: 1 });
+      this.clients.watch();
     },
     createActor: ({ createActor, answer }, store, sender) =>
       this.#answer(store, answer, store => this.#createFor(store, createActor, sender)),
@@ -458,7 +505,7 @@ export class TaskHost {
     if (job === undefined) return undefined;
     const { crashes } = job;
     const isInterrupted = () => job.state === "cancelled" || job.crashes > crashes;
-    return { pid: this.scheduler.pidOf(job.worker), isInterrupted };
+    return { pid: this.scheduler.pidOf(job.worker), source: number, isInterrupted };
   }
 
   // Output is never postponed: it needs no lock, and its job may have ended by the time the lock is free.

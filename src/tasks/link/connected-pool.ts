@@ -30,7 +30,7 @@ import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
 import type { TraceEvent } from "../protocol/trace.ts";
 import { RECONNECT_TIMEOUT_MS } from "../timeouts.ts";
 import { LinkedPool } from "./linked-pool.ts";
-import { type Request, rejectRequest, storeOf, type TaskRequest, UnsentRequests } from "./request.ts";
+import { isActorCall, type Request, rejectRequest, storeOf, type TaskRequest, UnsentRequests } from "./request.ts";
 import { Resubmissions } from "./resubmissions.ts";
 import { awaitServerLink, reconnect, type ServerAddress, type ServerLink } from "./server-link.ts";
 
@@ -85,6 +85,8 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   /** Why the last attempt to reconnect failed. */
   #connectError: Error | undefined;
   #hasCalled = false;
+  /** The number of unfinished actor calls. */
+  #callCount = 0;
   #runningCount = 0;
   #doneCount = 0;
   #failedCount = 0;
@@ -134,6 +136,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
       this.#countFinished(ended, failed);
       this.#resubmissions.onEnded(this.store, ended, this.unfinishedCount === 0);
     },
+    returned: ({ returned, failed = 0 }) => this.#countReturned(returned, failed),
     stopping: () => (this.#isServerStopping = true),
     running: ({ running, allowance }) => {
       this.#runningCount = running;
@@ -147,7 +150,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   });
 
   /**
-   * Counts this client's tasks, excluding nested ones. The count of running tasks can be up to 100 ms old, the others 5 ms.
+   * Counts this client's tasks and actor calls, excluding nested ones. The running count can be up to 100 ms old, the others 5 ms.
    *
    * @example
    * ```ts
@@ -156,8 +159,9 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
    * ```
    */
   progress(): Progress {
-    const running = Math.min(this.#runningCount, this.unfinishedCount);
-    const waiting = this.unfinishedCount - running + this.sender.deferred.taskCount;
+    const unfinished = this.unfinishedCount + this.#callCount;
+    const running = Math.min(this.#runningCount, unfinished);
+    const waiting = unfinished - running + this.sender.deferred.all.size;
     return { waiting, running, done: this.#doneCount, failed: this.#failedCount };
   }
 
@@ -175,6 +179,12 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   async trace(): Promise<TraceEvent[]> {
     this.checkOpen();
     return await this.ask("trace", undefined);
+  }
+
+  #countReturned(count: number, failed: number): void {
+    this.#callCount -= count;
+    this.#doneCount += count;
+    this.#failedCount += failed;
   }
 
   #countFinished(ended: number, failed: number): void {
@@ -271,6 +281,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   /** @internal */
   protected override sendCall(actor: ActorAddress, call: MethodCall): void {
     super.sendCall(actor, call);
+    this.#callCount++;
     this.#actorCalls.add(this.store, call.result);
   }
 
@@ -354,7 +365,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     this.#connectError = undefined;
     const unacknowledged = this.takeUnacknowledged();
     // Acknowledgements lag. A call that the server had taken must fail with the same error as an acknowledged one.
-    if (unacknowledged.some(request => request.call !== undefined || "callActor" in request.message))
+    if (unacknowledged.some(request => request.call !== undefined || isActorCall(request)))
       maintenanceOf(this.store).reap();
     for (const request of unacknowledged)
       if (!this.#isResubmittable(request))
@@ -375,6 +386,8 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     this.#runningCount = 0;
     this.allow(0);
     this.#countFinished(lost, lost);
+    const lostCalls = this.#callCount - queued.filter(isActorCall).length;
+    this.#countReturned(lostCalls, lostCalls);
     void reconnect(this.#settings.server, this.#closing.signal, {
       onLink: link => this.#onReconnect(link),
       onError: error => (this.#connectError = error),
@@ -414,5 +427,6 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     const [args] = request.inputs;
     if (args !== undefined) freeArguments(storeOf(request), args);
     if (request.call !== undefined) this.#countFinished(1, 1);
+    else if (isActorCall(request)) this.#countReturned(1, 1);
   }
 }

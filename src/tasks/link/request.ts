@@ -26,6 +26,10 @@ interface OtherRequest extends RequestRefs {
 /** A request that expects a reply from the host: a task call, an actor call or a query. */
 export type Request = TaskRequest | OtherRequest;
 
+export function isActorCall(request: Request): boolean {
+  return request.call === undefined && "callActor" in request.message;
+}
+
 /** The store in which a request was made. Its pool may have switched to a recreated one since. */
 export function storeOf({ results }: Request): Store {
   return storeOfRef(results[0]!)!;

@@ -1,4 +1,5 @@
 import {
+  DeadlockError,
   DirectoryUnavailableError,
   InvalidArgumentError,
   LockTimeoutError,
@@ -50,6 +51,7 @@ const REFUSALS = {
   directory: DirectoryUnavailableError,
   node: NodeUnavailableError,
   version: VersionError,
+  deadlock: DeadlockError,
 } as const;
 
 type Refusal = keyof typeof REFUSALS;

@@ -253,6 +253,30 @@ export interface CallMessage {
   readonly isRetryable?: boolean | undefined;
 }
 
+/** Whether a method can return only after a call that it has made. */
+export type Dependence = "yes" | "maybe" | "no";
+
+/** Describes the call with this `result`, which an actor has made during its own call `job`. */
+export interface AwaitReport {
+  readonly job: number;
+  readonly result: RefWords;
+  readonly dependence: Dependence;
+}
+
+/** An unfinished actor call, in the search for deadlocks. A call's ID is that of its result, which all nodes share. */
+export type WaitingCall = is.Shape<typeof isWaitingCall>;
+export const isWaitingCall = is.object({
+  id: is.string,
+  name: is.string,
+  /** The actor or group that has it, and the actors that can run it, each with this `concurrency`. */
+  target: is.string,
+  actors: is.array(is.string),
+  concurrency: is.count,
+  /** The unfinished calls that it or its subtasks have made, and those of them without which it cannot return. */
+  mayAwait: is.array(is.string),
+  awaits: is.array(is.string),
+});
+
 /** Describes a host to its clients. */
 export interface Welcome {
   readonly workers: number;
@@ -277,8 +301,10 @@ export interface HostEvents {
   taken: { taken: number; otherWorkers?: number };
   /** How many of the client's tasks have finished since the last such message, and how many of those failed. */
   ended: { ended: number; failed?: number };
+  /** Like `ended`, for actor calls. */
+  returned: { returned: number; failed?: number };
   /**
-   * The number of the client's tasks that are assigned to workers or other nodes. From now on, the client may exceed
+   * The number of the client's tasks and actor calls that are assigned to a process or another node. From now on, the client may exceed
    * its `queue` option by `allowance` calls, if that is set.
    */
   running: { running: number; allowance?: number };
@@ -521,8 +547,9 @@ export interface WorkerReports {
   retry: { retry: number };
   /** Whether results are waiting for space in the store. */
   isFull: { isFull: boolean };
-  /** Calls that an actor has finished. */
-  called: { called: readonly number[] };
+  /** Calls that an actor has finished, and those of them that have `failed`. */
+  called: { called: readonly number[]; failed?: readonly number[] | undefined };
+  awaits: { awaits: AwaitReport };
   /** A method of a server's actor has thrown. */
   threw: { threw: string; error: ErrorText; durationMs: number };
   /** An actor's dispose method has returned or thrown. */

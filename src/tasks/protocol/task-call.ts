@@ -53,6 +53,13 @@ export interface TaskCall extends NamedTask {
 /** An application, a task or an actor. Its calls of an actor start in order. */
 export type Caller = number | string;
 
+export interface CallOrigin {
+  readonly pid?: number;
+  /** The number of a job, or `ACTOR CALL` with the numbers of an actor and its call. Not set on another node. */
+  readonly source?: number | string;
+  isInterrupted(): boolean;
+}
+
 export interface MethodCall {
   readonly method: string;
   readonly args: ObjectRef;
@@ -69,9 +76,11 @@ export interface MethodCall {
   /** Whether the call came from another process, so that only the host holds these ref objects. */
   readonly isReceived?: boolean;
   /** The calling task or actor, which is interrupted once it was cancelled or has died. No `pid` on another node. */
-  readonly origin?: { readonly pid?: number; isInterrupted(): boolean } | undefined;
+  readonly origin?: CallOrigin | undefined;
+  /** The client of a server that has made the call itself. */
+  readonly client?: number | undefined;
   /** For a call from another node, runs instead of freeing its refs. `isReturned` means that the call never started. */
-  readonly onEnd?: (isReturned: boolean) => void;
+  readonly onEnd?: (isReturned: boolean, hasFailed: boolean) => void;
   /** Set if the call is a group's. */
   readonly loan?: Loan | undefined;
 }
@@ -122,5 +131,5 @@ export interface ActorJob {
   callOf?(number: number): MethodCall | undefined;
   /** Called for a group's call that the actor on the other node cannot finish. */
   onReturned?(number: number, mayHaveStarted: boolean): void;
-  onCalled?(number: number, collect: (call: MethodCall) => void): void;
+  onCalled?(number: number, hasFailed: boolean, collect: (call: MethodCall) => void): void;
 }

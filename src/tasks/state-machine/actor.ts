@@ -60,6 +60,10 @@ export class ActorState<Call extends QueuedCall> {
     this.restarts = restarts;
   }
 
+  get concurrency(): number {
+    return this.#limits.concurrency;
+  }
+
   get hasRestartsLeft(): boolean {
     return this.restarts < this.#limits.restarts;
   }

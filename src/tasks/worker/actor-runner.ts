@@ -12,6 +12,7 @@ import { gateOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { type Actor, type ActorType, actorProcess, definedActors } from "../client/actor.ts";
 import { membersOf } from "../client/actor-members.ts";
+import { AwaitedCalls } from "../client/awaited-calls.ts";
 import { Cancellation, contextOf, runInContext } from "../client/context.ts";
 import { isIterator } from "../client/returned.ts";
 import { freeArguments, isPending, resolveArguments } from "../protocol/arguments.ts";
@@ -78,6 +79,8 @@ export class ActorRunner {
   #isPolling = false;
   /** Calls finished since the last report. */
   readonly #done: number[] = [];
+  #failed: number[] | undefined;
+  readonly #awaited: AwaitedCalls;
   #timer: Timeout | undefined;
   /** The number of generators that wait for their readers. */
   #pausedCount = 0;
@@ -95,6 +98,7 @@ export class ActorRunner {
     this.#message = message;
     this.#send = send;
     this.#onFailure = onFailure;
+    this.#awaited = new AwaitedCalls(message.number, awaits => send({ awaits }));
     void inEmptyContext(() => outsideReplay(() => this.#construct()));
   }
 
@@ -126,12 +130,13 @@ export class ActorRunner {
     const [call] = this.#queue.splice(at, 1) as [CallMessage];
     const results = resultsOf(call).map(words => refAt(words));
     rejectResults(this.#store, results, cancelledCall(`${this.#message.type}.${call.method}`));
-    this.#report(job);
+    this.#report(job, true);
   }
 
   /** Discards the queued calls, aborts the running ones, and starts no new ones. The host fails them all. */
   end(): void {
     this.#queue.length = 0;
+    this.#awaited[Symbol.dispose]();
     this.#object = undefined;
     for (const cancellation of [...this.#running.values(), this.#life]) cancellation.abort();
   }
@@ -222,10 +227,12 @@ export class ActorRunner {
 
   async #call(object: Instance, queued: QueuedCall): Promise<void> {
     const { job, method, args, copiedArgs, result, first, ticket } = queued;
-    const run = (...values: never[]) => {
+    const invokeMethod = (...values: never[]) => {
       if (typeof object[method] !== "function" || method === "constructor")
         throw new TypeError(`the actor has no method "${method}"`);
-      const value = (object[method] as (...args: unknown[]) => unknown).apply(object, values);
+      const code = object[method] as (...args: unknown[]) => unknown;
+      this.#awaited.running.set(job, { object, method: code, invoker: invokeMethod });
+      const value = code.apply(object, values);
       if (isIterator(value) === (first !== undefined)) return value;
       if (first !== undefined) throw new TypeError(`"${method}" is no generator any more: look the actor up again`);
       const advice = `Declare it as async *${method}(), or return an array`;
@@ -252,7 +259,7 @@ export class ActorRunner {
       this.#running.delete(job);
       return this.#next();
     }
-    const outcome = await runCall(this.#store, call, { run, options: {} }, cancellation);
+    const outcome = await runCall(this.#store, call, { run: invokeMethod, options: {} }, cancellation);
     if (outcome === "cancelled") {
       if (this.#object === undefined) return; // The host reports why the actor has stopped.
       rejectResults(this.#store, call.results, cancelledCall(task, process.pid));
@@ -261,8 +268,9 @@ export class ActorRunner {
     if (outcome !== "done" && isPending(this.#store, call.results[0]!))
       await this.#store.wait([call.results[0]!]).catch(ignore);
     this.#running.delete(job);
+    this.#awaited.running.delete(job);
     // A group sends the next calls only when it hears of these.
-    this.#report(job, ticket !== undefined && this.#done.length + 1 >= this.#queue.length);
+    this.#report(job, outcome !== "done", ticket !== undefined && this.#done.length + 1 >= this.#queue.length);
     this.#next();
     if (this.#wasLone && this.#running.size === 0) this.#onIdle?.();
   }
@@ -299,7 +307,8 @@ export class ActorRunner {
   }
 
   // Batches the reports of finished calls. The delay is harmless: callers read their results from the store.
-  #report(job: number, isUrgent = false): void {
+  #report(job: number, hasFailed: boolean, isUrgent = false): void {
+    if (hasFailed) this.#failed = [...(this.#failed ?? []), job];
     if (this.#done.push(job) === MAX_UNREPORTED || isUrgent || this.#message.reportsAtOnce) this.#flush();
     else this.#timer ??= startTimeout(() => this.#flush(), ACTOR_REPORT_DELAY_MS);
   }
@@ -307,6 +316,7 @@ export class ActorRunner {
   #flush(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
-    this.#send({ called: this.#done.splice(0) });
+    this.#send({ called: this.#done.splice(0), failed: this.#failed });
+    this.#failed = undefined;
   }
 }
