@@ -440,7 +440,14 @@ export class Cache<T = unknown> implements Disposable {
     }
     const name = this.#names.of(key);
     if (found !== undefined) decoded.delete(prefix, key);
-    const ref = decoded.shouldCache() ? objects.find(name) : undefined;
+    return decoded.shouldCache(name)
+      ? this.#readAndKeep(name, key, changes)
+      : this.#entries.read(name, key, this.#levels);
+  }
+
+  #readAndKeep(name: string, key: string, changes: number): Entry | undefined {
+    const decoded = this.#decoded;
+    const ref = this.#entries.objects.find(name);
     const built = builtObjects();
     const views = decoded.isShared ? new DecodedViews() : undefined;
     const entry = ref && this.#entries.read(name, key, this.#levels, ref, views);
@@ -448,9 +455,9 @@ export class Cache<T = unknown> implements Disposable {
     if (entry !== undefined && !decoded.isShared && hasBuilt) return entry;
     if (entry !== undefined) {
       const size = this.#entries.sizeOfLastRead(ref!, hasBuilt);
-      return decoded.keep(prefix, key, entry, ref!, size, changes, views && SharedArrays.of(views));
+      return decoded.keep(this.#names.prefix, key, entry, ref!, size, changes, views && SharedArrays.of(views));
     }
-    // Read by name: either the lookup above was skipped, or the object that it found may have been replaced since.
+    // Read by name, because the object may have been replaced since the lookup.
     const other = this.#entries.read(name, key, this.#levels);
     if (decoded.isShared) deepFreeze(other?.value);
     return other;

@@ -10,6 +10,11 @@ const OVERHEAD_BYTES = 200;
 
 /** With `decoded: "fresh"`, only one read in this many caches its decoded value, which favours frequently read keys. */
 const CACHE_EVERY = 64;
+/**
+ * With this many values cached, such a read must also have the key of one of the last few like it. Copying a value that
+ * is rarely read misses the processor's caches, and so is slower than decoding it. A large table slows down all reads.
+ */
+const FEW_VALUES = 1024;
 
 /** The memory that a decoded value retains. */
 export interface ValueSize {
@@ -41,7 +46,10 @@ export class DecodedEntries {
   /** If true, callers share frozen values. Otherwise each gets a copy. */
   readonly isShared: boolean;
   #bytes = 0;
+  #count = 0;
   #reads = 0;
+  /** The names of recent reads that `shouldCache` has sampled. */
+  readonly #sampled = new Set<string>();
 
   constructor(maxBytes: number, isShared: boolean) {
     this.#maxBytes = maxBytes;
@@ -50,8 +58,15 @@ export class DecodedEntries {
   }
 
   /** Counts a read that has to decode its value, and returns whether to cache the result. */
-  shouldCache(): boolean {
-    return this.isShared || ++this.#reads % CACHE_EVERY === 0;
+  shouldCache(name: string): boolean {
+    return this.isShared || (++this.#reads % CACHE_EVERY === 0 && (this.#count < FEW_VALUES || this.#recurs(name)));
+  }
+
+  #recurs(name: string): boolean {
+    if (this.#sampled.delete(name)) return true;
+    if (this.#sampled.size >= FEW_VALUES) this.#sampled.clear();
+    this.#sampled.add(name);
+    return false;
   }
 
   get(prefix: string, key: string): DecodedEntry | undefined {
@@ -77,6 +92,7 @@ export class DecodedEntries {
     this.delete(prefix, key);
     this.#spaces.getOrInsertComputed(prefix, () => new Map()).set(key, decoded);
     this.#bytes += decoded.bytes;
+    this.#count++;
     while (this.#bytes > this.#maxBytes) this.#evictOne();
     return entryOf(decoded);
   }
@@ -88,6 +104,7 @@ export class DecodedEntries {
     space.delete(key);
     if (space.size === 0) this.#spaces.delete(prefix);
     this.#bytes -= found.bytes;
+    this.#count--;
   }
 
   /** Drops the values of a namespace and its descendants. */
@@ -95,6 +112,7 @@ export class DecodedEntries {
     for (const [name, space] of this.#spaces) {
       if (!name.startsWith(prefix)) continue;
       for (const { bytes } of space.values()) this.#bytes -= bytes;
+      this.#count -= space.size;
       this.#spaces.delete(name);
     }
   }

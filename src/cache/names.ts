@@ -58,7 +58,7 @@ export function namesAlong(namespaces: readonly string[]): EntryNames[] {
 
 /** Whether a name is a hash, in which case the entry stores the full key. */
 export function isHashed(name: string): boolean {
-  return name.startsWith(HASHED);
+  return name[0] === HASHED;
 }
 
 /** Returns the name under which an entry's error is stored. */
