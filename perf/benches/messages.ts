@@ -1,6 +1,6 @@
 /**
  * Encodes messages of the sizes that caches, channels and calls carry, on Bun and on Node.js. The argument is `encode`,
- * `put` or `cache`; or `alone`, which encodes in a process without a store, where Node.js lacks the addon.
+ * `put` or `cache`; or `alone`, which encodes in a process without a store, where Node.js loads the addon late.
  */
 import { Child } from "../run/child.ts";
 import { nodeChildren } from "../run/node-child.ts";

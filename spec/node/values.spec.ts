@@ -106,6 +106,31 @@ describe("on Node.js", () => {
     );
   });
 
+  test.each([
+    ["loads the addon once that pays", ["--disable-warning=PLASMID_ON_DISK"], true],
+    ["works where addons are forbidden", ["--no-addons"], false],
+  ])("without a store, the encoder %s", (_, flags, loads) =>
+    onNode(
+      `
+      const { readFileSync } = await import("node:fs");
+      const isLoaded = () => readFileSync("/proc/self/maps", "utf8").includes("libplasmid");
+      const shared = { of: "all" };
+      const page = () => Array.from({ length: 50 }, (_, i) => ({ i, list: Object.assign([i], i % 7 ? {} : { named: i }), shared }));
+      const first = encode(page());
+      assert.equal(isLoaded(), false);
+      // The addon arrives in the middle of one of these messages.
+      for (let i = 0; i < 300; i++) assert.deepEqual(encode(page()), first);
+      assert.equal(isLoaded(), ${loads});
+      assert.deepEqual(decode(first), page());
+      if (${loads}) {
+        const { Store } = await import("plasmid-store");
+        using store = Store.open("late", { directory: process.cwd(), capacity: "4MiB", lifetime: "last-close" });
+        assert.deepEqual(await store.get(store.put([page(), new Float64Array(99_999)])), [page(), new Float64Array(99_999)]);
+      }`,
+      ...flags,
+    ),
+  );
+
   test("errors keep their codes, stacks and positions, also with frozen intrinsics and without eval", () =>
     onNode(
       `

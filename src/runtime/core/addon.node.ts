@@ -1,4 +1,6 @@
 /** The core's library is also a Node-API addon: see csrc/node. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import type { Pointer } from "./ffi.ts";
 
 /** `isCounted` is 1 if the bytes should count towards the next garbage collection, otherwise 0. */
@@ -60,19 +62,54 @@ export interface Addon {
 export const BARE_ARRAY = 1;
 export const BARE_OBJECT = 2;
 
-/** Filled in when the core is loaded. The codec works without it. */
+/** Filled in when the core is loaded. The codec works without it; see `loadForCodec`. */
 export const addon = {} as Addon;
 
-const unknown = (_object: object): number => 0;
+/** Objects that the codec checks without the addon, before the time that this loses equals that of loading it. */
+const OBJECTS_BEFORE_LOAD = 10_000;
+let objectsLeft = OBJECTS_BEFORE_LOAD;
+
+function unknown(_object: object): number {
+  if (objectsLeft > 0 && --objectsLeft === 0 && addon.core === undefined) loadForCodec();
+  return 0;
+}
 
 /** Two functions of the addon, once they have passed their test. They run for every object, and `addon` is slow to read. */
 export const hiddenClasses = { areReadable: false, read: unknown, summarize: unknown };
 
 export function loadAddon(path: string): void {
+  Object.assign(addon, open(path));
+  useHiddenClasses(addon);
+}
+
+function open(path: string): Addon {
   const module = { exports: {} };
   process.dlopen(module, path);
-  Object.assign(addon, module.exports);
-  const { readHiddenClass: read, summarize } = addon;
+  return module.exports as Addon;
+}
+
+/**
+ * Takes only the functions that speed up the codec, in a process without a store. Unlike a store, it never compiles the
+ * core, and does without it if anything fails.
+ */
+function loadForCodec(): void {
+  const { env, platform, arch, versions } = process;
+  if (platform !== "linux" || env.PLASMID_BACKEND || versions.electron !== undefined) return;
+  try {
+    // The bundle is two levels below the package's root.
+    const libraryIn = (directory: string) => join(import.meta.dir, "..", "..", directory, "libplasmid.so");
+    const built = ["build/release", ...["", "-glibc", "-musl"].map(libc => `prebuilds/linux-${arch}${libc}`)];
+    const path = env.PLASMID_LIBRARY || built.map(libraryIn).find(path => existsSync(path));
+    if (path === undefined) return;
+    const opened = open(path);
+    Object.assign(addon, { countNames: opened.countNames });
+    useHiddenClasses(opened);
+  } catch {
+    // Addons are disabled, or the file system is mounted noexec.
+  }
+}
+
+function useHiddenClasses({ readHiddenClass: read, summarize }: Addon): void {
   if (read && summarize && passesSelfTest(read)) Object.assign(hiddenClasses, { areReadable: true, read, summarize });
 }
 
