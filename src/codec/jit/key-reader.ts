@@ -1,3 +1,4 @@
+import { FIXSTR } from "../wire/constants.ts";
 import { encodeKey, wordsOfKey } from "../wire/encoded-keys.ts";
 
 /**
@@ -12,6 +13,7 @@ export function keyReaderSource(keys: readonly string[], quoted: readonly string
     const source = `
       if (p + ${size} >= end || ${mismatch(encoded)}) { k = ${k}; w = ${w}; break other; }
       if ((v${k} = view.getUint8(p + ${size})) < 128) p += ${size + 1};
+      else if (v${k} >> 5 === ${FIXSTR >> 5}) { d.p = p + ${size + 1}; v${k} = d.trackString(d.readString(v${k} & 31)); p = d.p; }
       else { d.p = p + ${size}; v${k} = d.read(n); p = d.p; }`;
     w += wordsOfKey(size);
     return source;
