@@ -38,6 +38,7 @@ const ORDER = [
   "csv",
   "everyday",
   "messages",
+  "records",
   "pauses",
   "crowded",
   "contention",
@@ -90,6 +91,7 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   "mapped-file": ["read", "write", "stream"],
   "tasks-graphs": ["local", "server", "cluster"],
   messages: ["encode", "put", "cache", "alone"],
+  records: ["decode", "read", "pass"],
 };
 
 /** Lists all benchmarks: one per file in benches/, or one per variant, such as `codec:small-object`. */
