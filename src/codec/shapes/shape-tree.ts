@@ -165,7 +165,7 @@ function insert(keys: readonly string[]): TreeShape | null {
   for (let other = buckets[slotOf(hash)] as TreeShape | null; other !== null; other = other.next) others++;
   if (others >= MAX_BUCKET_SHAPES || parent.depth >= MAX_DEPTH) return null;
   // A key may be a slice of a longer string, which the tree must not retain.
-  const copies = JSON.parse(JSON.stringify(keys)) as string[];
+  const copies = keys.map(key => Buffer.from(key).toString());
   const slot = guessSlot(keys.length, first.getUint8(0), first.byteLength > 1 ? first.getUint8(1) : 0);
   return link(new TreeShape(copies, new Int32Array(words), hash, parent, forkAt, slot));
 }
