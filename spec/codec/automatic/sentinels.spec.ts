@@ -57,7 +57,7 @@ test.each(EACH)("on %s, every form of a comparison with a sentinel is found, and
     for (let i = 0; i < ${classes.length}; i++) results.push([await isRefused(lists["Longer" + i]), await isRefused(lists["List" + i])]);
     await print(results);`;
   expect(await project.run(runtime, program)).toEqual([
-    ...REFUSED.map(() => [true, true]),
+    ...REFUSED.map(([head]) => [head !== "NONE", true]),
     ...ACCEPTED.map(() => [false, false]),
   ]);
 });

@@ -26,9 +26,9 @@ const DECLARED = /\b(?:const|let|var) ([\w$]{3,})(?::[^=;\n]{1,80})? ?= ?(?:Obje
 const VARIABLES = /(?<![\w$.])[\w$]+(?![\w$.(])/g;
 
 /** Returns the sentinels of an exported class and its superclasses, except for those that travel as constants. */
-export function sentinelsOf(type: Callable): Sentinel[] {
+export function sentinelsOf(type: Callable, isInherited = false): Sentinel[] {
   const parent: unknown = Object.getPrototypeOf(type);
-  const found = typeof parent === "function" && parent.prototype ? sentinelsOf(parent as Callable) : [];
+  const found = typeof parent === "function" && parent.prototype ? sentinelsOf(parent as Callable, true) : [];
   const texts = ownMethodsOf(type.prototype).map(String);
   for (const { module } of texts.some(text => /[!=]=|\bcase\b|\.is\(/.test(text)) ? sitesOf(type) : []) {
     const declared = Map.groupBy(module.text().matchAll(DECLARED), match => match[1]);
@@ -36,8 +36,10 @@ export function sentinelsOf(type: Callable): Sentinel[] {
     const mayUse = (text: string) => text.match(VARIABLES)?.some(it => declared.has(it) && !text.includes(`${it} = `));
     for (const [key, name] of texts.filter(mayUse).flatMap(comparisonsOf)) {
       const exported = exportAt(module.state?.exports, name);
-      if (!declared.has(name) || (isObject(exported) && constantOf(exported) !== undefined)) continue;
-      found.push({ name, key, resembles: testFor(declared.get(name)![0]!) });
+      const [match] = declared.get(name) ?? [];
+      if (match === undefined || (isObject(exported) && constantOf(exported) !== undefined)) continue;
+      // A subclass may hold an empty array because it has no use for the property, like the inner nodes of sorted-btree.
+      if (!isInherited || match[2] !== "[]") found.push({ name, key, resembles: testFor(match) });
     }
   }
   return found;
