@@ -158,7 +158,7 @@ test("a server's workers import only within --modules", async () => {
 test("a kept pool follows the classes of bun --hot", async () => {
   const versionOf = (version: number) => `
     import { task } from "plasmid-store/tasks";
-    export class Order { static NONE = new Order(); get version() { return ${version}; } }
+    export class Order { static NONE = Object.freeze(new Order()); get version() { return ${version}; } }
     export const echo = task(import.meta, "echo", order => [order.version, order, Order.NONE]);`;
   project.write({
     "order.js": versionOf(1),

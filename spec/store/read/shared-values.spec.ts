@@ -59,6 +59,18 @@ describe.each([Infinity, "1h" as const])("current.value with retireAfter %p", re
     }
   });
 
+  test("can be the start of a version that an update modifies", () => {
+    const store = freshStore();
+    store.put(settings(), { name: "v" });
+    store.put({ ...store.current<Settings>("v", { retireAfter }).value! }, { name: "v", replace: true });
+    const change = (value: Settings) => {
+      for (const each of CHANGES.slice(0, -1)) each(value);
+      return value;
+    };
+    store.update<Settings>("v", old => change(old!));
+    expect(store.peek("v")).toEqual(change(settings()));
+  });
+
   test("is frozen when a transfer makes it decode again", () => {
     const store = freshStore();
     const current = store.current<Settings & { rows: Uint8Array<ArrayBuffer> }>("v", { retireAfter });

@@ -109,7 +109,7 @@ export function objectReason(
 export function nativeAncestor(value: object): string | null {
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (prototype === null) return null;
-  return ancestors.getOrInsertComputed(prototype, findNativeAncestor);
+  return ancestors.get(prototype) === null ? null : ancestors.getOrInsertComputed(prototype, findNativeAncestor);
 }
 
 /** In Node.js, `process.env` has an empty prototype of its own. */

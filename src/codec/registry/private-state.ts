@@ -136,29 +136,38 @@ export function unregistrableReason(value: object, type: Callable): string | nul
 
 /** Objects with more members than `holds` searches. Many instances may share one, and listing it each time would be slow. */
 const wide = new WeakSet<object>();
+let unsearched = 0;
 
-/** Whether a member of an instance passes `test`, or one of the nearest in its plain objects and the first elements of its arrays. `isThorough` also searches other instances. */
+/**
+ * Whether a member of an instance passes `test`, or one of the first in its plain objects, of arrays only their first
+ * element. `isThorough` also searches other instances.
+ */
 function holds(root: object, test: (part: object) => boolean, isThorough = false): boolean {
-  const pending = ArrayBuffer.isView(root) ? [] : [root];
-  for (let i = 0, count = 0; i < pending.length && count < MAX_SEARCHED * (isThorough ? 10 : 1); i++) {
-    const object = pending[i]!;
-    const members: unknown[] = Array.isArray(object) ? [object[0]] : (attempt(() => Object.values(object)) ?? []);
-    const isWide = i > 0 && members.length > MAX_SEARCHED;
-    if (isWide) wide.add(object);
-    else count += members.length + 1;
-    for (let k = 0; k < members.length && !isWide; k++) {
-      const member = members[k];
-      if (!isObject(member)) continue;
-      const isFound = test(member);
-      const isPart =
-        isFound ||
-        Array.isArray(member) ||
-        ((isThorough ? typeof member === "object" && !ArrayBuffer.isView(member) : isPlainObject(member)) &&
-          !wide.has(member));
-      if (!isPart || REFERENCE_MARK in member || customOf(member) !== null) continue;
-      if (isFound) return true;
-      pending.push(member);
-    }
+  unsearched = MAX_SEARCHED * (isThorough ? 10 : 1);
+  try {
+    return (
+      !ArrayBuffer.isView(root) && anyPasses(Array.isArray(root) ? [root[0]] : Object.values(root), test, isThorough)
+    );
+  } catch {
+    // The encoder reports a getter that throws.
+    return false;
   }
+}
+
+function anyPasses(members: readonly unknown[], test: (part: object) => boolean, isThorough: boolean): boolean {
+  for (let i = 0; i < members.length; i++) if (passes(members[i], test, isThorough)) return true;
   return false;
+}
+
+function passes(part: unknown, test: (part: object) => boolean, isThorough: boolean): boolean {
+  if (!isObject(part)) return false;
+  if (test(part)) return !(REFERENCE_MARK in part) && customOf(part) === null;
+  if (--unsearched < 0) return false;
+  if (Array.isArray(part)) return passes(part[0], test, isThorough);
+  const isEntered = isThorough ? typeof part === "object" && !ArrayBuffer.isView(part) : isPlainObject(part);
+  if (!isEntered || wide.has(part) || REFERENCE_MARK in part || customOf(part) !== null) return false;
+  const members = Object.values(part);
+  if (members.length > MAX_SEARCHED) wide.add(part);
+  else unsearched -= members.length;
+  return members.length <= MAX_SEARCHED && anyPasses(members, test, isThorough);
 }

@@ -80,7 +80,7 @@ export function typeOf(value: object, prototype: object | null, allowed: TypeOpt
     throw new UnsupportedValue(LOST_JSON);
   checkClass(value, prototype, base, native, allowed);
   if (base !== null && constantOf(value, prototype) !== undefined)
-    return isNamedConstant(value, allowed) ? (named as unknown as Leaf) : withExtras;
+    return isNamedConstant(value, allowed) ? named : withExtras;
   if (!hasExtras(value, base, allowed)) return base;
   checkMethods(value, base, allowed);
   if (base === (sharedBuffer as unknown)) throw new UnsupportedValue(SHARED);

@@ -23,9 +23,17 @@ export const instance: Composite<Record<string, unknown>> = {
   fieldsToCreate: 2,
 
   fields(value) {
-    const fields: unknown[] = [null, constructorOf(value)];
-    for (const key of Object.keys(value)) if (portableKey(value, key) !== null) fields.push(key, value[key]);
-    return fields;
+    const keys = Object.keys(value);
+    const fields = new Array<unknown>(2 + 2 * keys.length);
+    let count = 0;
+    fields[count++] = null;
+    fields[count++] = constructorOf(value);
+    for (const key of keys) {
+      if (portableKey(value, key) === null) continue;
+      fields[count++] = key;
+      fields[count++] = value[key];
+    }
+    return count === fields.length ? fields : fields.slice(0, count);
   },
 
   create(fields) {

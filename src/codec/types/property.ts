@@ -111,7 +111,10 @@ export function hasAccessors(object: object): boolean {
   for (let i = 0; i < keys.length; i++) {
     const key = keys[i]!;
     // These methods create no descriptor, which makes them twice as fast.
-    if (getterAt.call(object, key) || (Reflect.get(object, key) === undefined && setterAt.call(object, key)))
+    if (
+      getterAt.call(object, key) ||
+      ((object as Record<PropertyKey, unknown>)[key] === undefined && setterAt.call(object, key))
+    )
       return !types.isProxy(object);
   }
   return false;

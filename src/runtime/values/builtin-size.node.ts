@@ -18,6 +18,7 @@ export function isNotBuiltin(bytes: number, keys: readonly string[]): boolean {
 }
 
 export function isCertainlyPlain(object: object): boolean {
+  if (shallowSizeOf(object) > MAYBE_BUILTIN) return true;
   const keys = Object.keys(object);
   if (ownKeyCount(object) !== keys.length) return false;
   return keys.length === 0 ? isEmptyObject(object) : isNotBuiltin(shallowSizeOf(object), keys);
