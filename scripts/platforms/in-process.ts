@@ -92,9 +92,14 @@ const TESTS: ExceptedTests = {
   ],
   "spec/store/space/eviction.spec.ts": [[OTHERS, "neither takes the lock nor waits for it"]],
   "spec/store/refs/exports.spec.ts": [[OTHERS, "the pins of process-owned exports are released"]],
+  "spec/store/wait/waiting-calls.spec.ts": [
+    [DISK, "the ref of a spilled object", "get holds a list of refs"],
+    [OTHERS, "while the lock is stuck"],
+  ],
   "spec/store/wait/fake-timers.spec.ts": [[OTHERS, "a get notices the loss of its socket"]],
   "spec/store/follow/follow.spec.ts": [
     [OTHERS, "only newer versions from another process", "a program that follows a name exits"],
+    [OTHERS, "replacements by another process"],
   ],
   "spec/store/follow/retire.spec.ts": [
     [OTHERS, "a process exits"],

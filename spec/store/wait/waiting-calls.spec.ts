@@ -131,7 +131,7 @@ describe("writes", () => {
     expectOriginal(store, await start(store, WRITES.putAsync!, store.put("inner"), new Blob(["text"])));
   });
 
-  test.skipIf(process.env.PLASMID_BACKEND === "memory")("putAsync does so while the lock is stuck", async () => {
+  test("putAsync does so while the lock is stuck", async () => {
     const store = freshStore();
     const inner = store.put("inner");
     const resume = await stopInLock(store);
