@@ -109,7 +109,7 @@ export class LocalQueues {
   /** Whether `leader` has followers that might join its put. */
   mayBatch(leader: Request): boolean {
     const queue = this.#ledBy(leader);
-    return queue !== undefined && queue.batches && !leader.isAlone && firstOf(queue) !== undefined;
+    return queue?.batches === true && !leader.isAlone && firstOf(queue) !== undefined;
   }
 
   /** Call only for a leader. */
