@@ -117,6 +117,13 @@ describe.each(POOLS)("%s", (_, open) => {
     expect(error).toBeInstanceOf(TaskError);
   }, 60_000);
 
+  test("rejects the calls that fail together in one turn, so that they can be awaited in any order", async () => {
+    await using pool = await open();
+    const result = failing.submit();
+    const [first, second] = [pool.get(result), pool.get(result)];
+    expect([await errorOf(second), await errorOf(first)]).toEqual([expect.any(TaskError), expect.any(TaskError)]);
+  }, 60_000);
+
   test("still runs the calls that nothing waits for, and their inputs", async () => {
     const log = newFile();
     let promise: PromiseLike<unknown> | undefined;

@@ -108,7 +108,8 @@ export class Waits {
   #consumers: OwnCall[] = [];
   #pruneAt = MIN_PRUNE_LENGTH;
   #lastSequence = 0;
-  #delayedCount = 0;
+  /** The last turn for which an outcome waits. See `deliver`. */
+  #lastTurn: { readonly isError: boolean; readonly begun: Promise<void> } | undefined;
 
   /** Begins a call, which shows that the caller has handled any earlier error. */
   begin(actor?: string): OwnCall {
@@ -132,7 +133,7 @@ export class Waits {
   }
 
   /**
-   * Returns the promise of a wait for `calls`. An error gets a turn of the event loop to itself, so that it reaches the end
+   * Returns the promise of a wait for `calls`. Errors get a turn of the event loop without values, so that one reaches the end
    * of its block before a value that arrived with it can lead to another call. Promises still settle in order.
    */
   deliver<T>(calls: readonly OwnCall[], wait: Promise<T>): Promise<T> {
@@ -140,10 +141,10 @@ export class Waits {
     return wait.then(
       value => {
         this.#promised.delete(calls);
-        return this.#delayedCount === 0 ? value : this.#ownTurn().then(() => value);
+        return this.#lastTurn === undefined ? value : this.#turnFor(false).then(() => value);
       },
       async error => {
-        await this.#ownTurn();
+        await this.#turnFor(true);
         this.#promised.delete(calls);
         this.onFailure(calls);
         throw error;
@@ -151,10 +152,14 @@ export class Waits {
     );
   }
 
-  async #ownTurn(): Promise<void> {
-    this.#delayedCount++;
-    await nextTurn();
-    this.#delayedCount--;
+  // Outcomes of one kind share a turn. A caller may await them in any order, and no rejection must seem unhandled meanwhile.
+  #turnFor(isError: boolean): Promise<void> {
+    if (this.#lastTurn?.isError === isError) return this.#lastTurn.begun;
+    const begun = nextTurn().then(() => {
+      if (this.#lastTurn?.begun === begun) this.#lastTurn = undefined;
+    });
+    this.#lastTurn = { isError, begun };
+    return begun;
   }
 
   /**
