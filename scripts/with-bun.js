@@ -7,7 +7,14 @@ const root = dirname(import.meta.dirname);
 const version = bunVersionOf(root);
 
 function download() {
-  const install = ["exec", "--yes", "--ignore-scripts", "--include=optional", `--package=bun@${version}`];
+  const install = [
+    "exec",
+    "--yes",
+    "--loglevel=warn",
+    "--ignore-scripts",
+    "--include=optional",
+    `--package=bun@${version}`,
+  ];
   const { stdout } = spawnSync("npm", [...install, "--", "node", "--print", "process.env.PATH"], {
     encoding: "utf8",
     stdio: ["ignore", "pipe", "inherit"],
