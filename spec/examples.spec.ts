@@ -13,7 +13,7 @@ const { PLASMID_BACKEND: _, ...shared } = process.env;
 const inProcess = { ...shared, PLASMID_BACKEND: "memory" };
 
 test("no example needs Bun", () => {
-  const files = [...new Bun.Glob("examples/support/*.ts").scanSync(root), ...examples];
+  const files = [...new Bun.Glob("examples/{service,support}/*.ts").scanSync(root), ...examples];
   const needsBun = (file: string) => /\bBun\.\w|"bun:|meta\.(dir|path)\b/.test(readFileSync(join(root, file), "utf8"));
   expect(files.filter(needsBun)).toEqual([]);
 });
