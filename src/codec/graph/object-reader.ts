@@ -1,9 +1,10 @@
 import type { ValueDecoder } from "../context.ts";
+import { MAX_KEYS } from "../jit/code.ts";
 import { MAX_KNOWN_KEYS, plainObject } from "../jit/shape-code.ts";
 import type { ReadShape, ReadShapes } from "../shapes/read-shapes.ts";
 import * as tree from "../shapes/shape-tree.ts";
 import { BackReferenceReader } from "../tables/back-reference-reader.ts";
-import { setProperty } from "../types/property.ts";
+import { isOrdinaryKeyAt, setProperty } from "../types/property.ts";
 import { STR8 } from "../wire/constants.ts";
 import { cacheText, findText, hashKey, isKeyAt, keySizeAt, mix, wordsOfKey } from "../wire/encoded-keys.ts";
 
@@ -112,11 +113,13 @@ export abstract class ObjectReader extends BackReferenceReader {
     const isSmall = count <= MAX_KNOWN_KEYS;
     let hash = tree.hashPrefix(shape, from, count);
     for (let i = from; i < count; i++) {
+      const isOrdinary = isOrdinaryKeyAt(this.bytes, this.p);
       const key = (isSmall ? this.readCachedKey() : null) ?? this.readKey();
       if (key === null) return this.readMixedKeyMap(object, count - i, depth);
       hash = mix(hash, this.keyHash);
       keys?.push(key);
-      setProperty(object, key, this.read(depth));
+      if (isOrdinary) object[key] = this.read(depth);
+      else setProperty(object, key, this.read(depth));
     }
     if (isSmall && tree.isFrequent(hash)) tree.addShape(Object.keys(object));
     if (keys !== null) this.shapes!.define(keys);
@@ -160,7 +163,9 @@ export abstract class ObjectReader extends BackReferenceReader {
     if (code === null) this.countReference(shape);
     const reader = code === null ? null : code.valuesReader(this.objects !== null);
     if (reader !== null) return reader(this, depth);
-    if (code !== null && this.objects === null) return code.create(this.readMany(keys.length, depth));
+    // A shape that is too wide for a reader still gets a constructor.
+    if (code !== null && this.objects === null && keys.length > MAX_KEYS)
+      return code.create(this.readMany(keys.length, depth));
     const object = this.track<Record<string, unknown>>({});
     for (let i = 0; i < keys.length; i++) setProperty(object, keys[i]!, this.read(depth));
     return object;

@@ -1,6 +1,7 @@
 import * as types from "node:util/types";
 import { asInvalid } from "../../base/arguments.ts";
 import { hasNoExtraKeys, ownKeyCount, shallowSizeOf } from "../../runtime/values/object-size.ts";
+import { NIL } from "../wire/constants.ts";
 
 /** Integer keys below this cost no extra memory, because JavaScriptCore allocates that many element slots anyway. */
 const DENSE_INDEXES = 10;
@@ -52,6 +53,11 @@ export function setProperty(object: Record<string, unknown>, key: string, value:
 /** Defines an ordinary property, bypassing any inherited setter. */
 export function defineOwn(object: object, key: string, value: unknown): void {
   Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
+}
+
+/** Whether the encoded key at `p` needs no `setProperty`. Reading a character of the decoded key would flatten it. */
+export function isOrdinaryKeyAt(bytes: Uint8Array, p: number): boolean {
+  return bytes[p]! < NIL && bytes[p + 1]! > 0x39 && bytes[p + 1] !== 0x5f && !isPrototypeFrozen;
 }
 
 /** Whether a key is an integer for which JavaScriptCore would allocate many empty array slots below it. */
