@@ -13,15 +13,18 @@ import { InvalidArgumentError, LockTimeoutError } from "../base/errors.ts";
 import { LOCATION, STORE_OF_CACHE } from "../base/identity.ts";
 import type { OptionNames } from "../base/option-names.ts";
 import { parseSize } from "../base/units/size.ts";
+import { REDUCE } from "../codec/classes/serializers.ts";
 import { decode, Encoder } from "../codec/index.ts";
 import { deepFreeze } from "../codec/registry/freeze.ts";
 import { DecodedViews } from "../codec/tables/decoded-views.ts";
 import { builtObjects } from "../codec/types/custom.ts";
+import { type Destination, REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { SharedArrays } from "../object/shared-arrays.ts";
 import { nextTurn } from "../runtime/time/clock.ts";
 import { isFulfilled, peek } from "../runtime/values/values.ts";
 import { attachmentOf } from "../store/access.ts";
+import { handleOpeners, reduceHandle, refuseHandle } from "../store/handles.ts";
 import { Store } from "../store/store.ts";
 import { checkUpdate } from "../store/update/update-options.ts";
 import { countAsWait } from "../store/wait/thread-waits.ts";
@@ -104,6 +107,10 @@ export class Cache<T = unknown> implements Disposable {
   readonly #levels: readonly number[];
   readonly #decoded: DecodedEntries;
   readonly #isNamespace: boolean;
+  /** The names of its namespaces, outermost first. */
+  #path: readonly string[] = [];
+  /** Whether it has arrived as an argument or a result. */
+  #isBorrowed = false;
   /** Child namespaces, cached because an application may call `namespace()` on every request. */
   readonly #namespaces = new Map<string, Cache>();
 
@@ -380,6 +387,7 @@ export class Cache<T = unknown> implements Disposable {
     if (known !== undefined) return known as Cache<U>;
     const names = this.#names.within(name);
     const child = new Cache<U>(this.name, this.#entries, this.#times, this.#decoded, this as Cache, names);
+    child.#path = [...this.#path, name];
     if (this.#namespaces.size >= MAX_CACHED_NAMESPACES) this.#namespaces.clear();
     this.#namespaces.set(name, child as Cache);
     return child;
@@ -400,7 +408,7 @@ export class Cache<T = unknown> implements Disposable {
    * @example `cache.close();`
    */
   close(): void {
-    if (this.#isNamespace) return;
+    if (this.#isNamespace || this.#isBorrowed) return;
     this.#decoded.clear("");
     this.#entries[Symbol.dispose]();
   }
@@ -412,6 +420,35 @@ export class Cache<T = unknown> implements Disposable {
   /** @internal */
   get [STORE_OF_CACHE](): Store {
     return this.#entries.store;
+  }
+
+  /** @internal */
+  [REDUCE](): never {
+    return refuseHandle("Cache");
+  }
+
+  /** @internal */
+  [REDUCE_FOR_STORE]({ destination }: { destination: Destination | null }): unknown[] {
+    const decoded = { decoded: this.#decoded.isShared ? "shared" : "fresh", decodedBytes: this.#decoded.maxBytes };
+    return reduceHandle(destination, "Cache", this.#entries.store, this.name, this.#path, this.#times, decoded);
+  }
+
+  static {
+    // Opening a cache is slow, so the handles that arrive share one, which none of them can close.
+    const opened = new WeakMap<Store, Map<string, Cache>>();
+    // Keeps each key of `opened` alive while its cache is in use.
+    const sources = new WeakMap<Entries, Store>();
+    handleOpeners.set("Cache", (store, name: string, path: string[], times: Durations, decoded: CacheOptions) => {
+      const { directory } = attachmentOf(store).segment;
+      const caches = opened.getOrInsert(store, new Map());
+      const shared = caches.getOrInsertComputed(JSON.stringify(decoded), () =>
+        Cache.open(name, { ...decoded, directory }),
+      );
+      sources.set(shared.#entries, store);
+      const root = new Cache(name, shared.#entries, times, shared.#decoded);
+      root.#isBorrowed = true;
+      return path.reduce((cache, namespace) => cache.namespace(namespace), root);
+    });
   }
 
   #timesOf(options: GetOrSetOptions<T> | undefined, names: OptionNames = GET_OR_SET_OPTION_NAMES): Durations {

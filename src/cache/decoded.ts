@@ -42,7 +42,7 @@ export interface DecodedEntry extends ValueSize {
 export class DecodedEntries {
   /** Indexed by namespace prefix, then by key. */
   readonly #spaces = new Map<string, Map<string, DecodedEntry>>();
-  readonly #maxBytes: number;
+  readonly maxBytes: number;
   /** If true, callers share frozen values. Otherwise each gets a copy. */
   readonly isShared: boolean;
   #bytes = 0;
@@ -52,7 +52,7 @@ export class DecodedEntries {
   readonly #sampled = new Set<string>();
 
   constructor(maxBytes: number, isShared: boolean) {
-    this.#maxBytes = maxBytes;
+    this.maxBytes = maxBytes;
     this.isShared = isShared;
     if (isShared) recordForeignObjects();
   }
@@ -87,13 +87,13 @@ export class DecodedEntries {
     if (this.isShared) deepFreeze(entry.value);
     else if (template === undefined) return entry;
     const bytes = size.bytes + (template?.bytes ?? 0) + OVERHEAD_BYTES + 2 * key.length;
-    if (bytes > this.#maxBytes) return entry;
+    if (bytes > this.maxBytes) return entry;
     const decoded = { entry, template, arrays, ref, bytes, hasArrays: size.hasArrays, checked, isUsed: false };
     this.delete(prefix, key);
     this.#spaces.getOrInsertComputed(prefix, () => new Map()).set(key, decoded);
     this.#bytes += decoded.bytes;
     this.#count++;
-    while (this.#bytes > this.#maxBytes) this.#evictOne();
+    while (this.#bytes > this.maxBytes) this.#evictOne();
     return entryOf(decoded);
   }
 

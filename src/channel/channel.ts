@@ -11,16 +11,19 @@ import { TimeSlice } from "../base/async/time-slice.ts";
 import { InvalidArgumentError, StoreClosedError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
+import { REDUCE } from "../codec/classes/serializers.ts";
+import { type Destination, REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
 import { COPY_NUMBER, hotReloads } from "../runtime/modules/hot-reload.ts";
 import { structuresOf } from "../store/access.ts";
 import { checkStore } from "../store/check-store.ts";
+import { handleOpeners, reduceHandle, refuseHandle } from "../store/handles.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { countAsWait } from "../store/wait/thread-waits.ts";
 import { checkSignal, type WaitOptions } from "../store/wait/wait-options.ts";
 import { ChannelCalls } from "./calls.ts";
 import { type Consumer, consumerOf, type EachOptions, idleConsumer, runEach } from "./each.ts";
-import { ChannelFullError, ChannelOptionsError } from "./errors.ts";
+import { ChannelEndedError, ChannelFullError, ChannelOptionsError } from "./errors.ts";
 import { FailureTable } from "./failures.ts";
 import { Inbox, type Received } from "./inbox.ts";
 import { type ChannelInfo, infoOf } from "./info.ts";
@@ -435,6 +438,25 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     abandoned.register(iterator, inbox);
     hotReloads()?.addLoop(iterator, stopperOf(inbox));
     return iterator;
+  }
+
+  /** @internal */
+  [REDUCE](): never {
+    return refuseHandle("Channel");
+  }
+
+  /** @internal */
+  [REDUCE_FOR_STORE]({ destination }: { destination: Destination | null }): unknown[] {
+    this.#open();
+    return reduceHandle(destination, "Channel", this.#store, this.name);
+  }
+
+  static {
+    handleOpeners.set("Channel", (store, name: string) => {
+      // Creating it again would leave a receiver waiting for senders that have the old one.
+      if (structuresOf(store).has(StructureKind.channel, name)) return Channel.open(store, name);
+      throw new ChannelEndedError(`the channel ${JSON.stringify(name)} was destroyed`, { store: store.name });
+    });
   }
 
   #open(): ChannelCalls {

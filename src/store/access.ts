@@ -69,7 +69,7 @@ export function pendingOf(store: GatedStore): PendingObjects {
 }
 
 export interface ValueAccess {
-  readonly codec: Pick<ObjectCodec, "preserve" | "importWith"> & {
+  readonly codec: Pick<ObjectCodec, "preserve" | "importWith" | "busy" | "reentrant"> & {
     readonly encoder: Pick<ObjectEncoder, "encodeCopy" | "withEncoded">;
     readonly decoder: Pick<
       ObjectDecoder,

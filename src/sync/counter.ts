@@ -1,9 +1,12 @@
 import { checkNoExtra, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
+import { REDUCE } from "../codec/classes/serializers.ts";
+import { type Destination, REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
 import { arrayOver } from "../native/views.ts";
 import { structuresOf } from "../store/access.ts";
 import { checkStore } from "../store/check-store.ts";
+import { handleOpeners, reduceHandle, refuseHandle } from "../store/handles.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 
@@ -71,6 +74,20 @@ export class Counter {
   compareAndSet(expected: bigint | number, value: bigint | number): boolean {
     const old = this.#check(expected);
     return Atomics.compareExchange(this.#cell(), 0, old, this.#check(value)) === old;
+  }
+
+  /** @internal */
+  [REDUCE](): never {
+    return refuseHandle("Counter");
+  }
+
+  /** @internal */
+  [REDUCE_FOR_STORE]({ destination }: { destination: Destination | null }): unknown[] {
+    return reduceHandle(destination, "Counter", this.#store, this.name);
+  }
+
+  static {
+    handleOpeners.set("Counter", (store, name: string) => new Counter(store, name));
   }
 
   #cell(): BigInt64Array {

@@ -1,6 +1,7 @@
 import { throwPrivateConstructor } from "../base/arguments.ts";
 import { DeadlockError, TimedOutError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
+import { REDUCE } from "../codec/classes/serializers.ts";
 import { currentFlow, type Flow, FlowPromise, newFlow, permitsIn } from "../runtime/context/await-flow.ts";
 import { hotReloads } from "../runtime/modules/hot-reload.ts";
 import { startTimeout } from "../runtime/time/clock.ts";
@@ -73,6 +74,11 @@ export class Permit implements Disposable {
 
   [Symbol.dispose](): void {
     this.release();
+  }
+
+  /** @internal */
+  [REDUCE](): never {
+    throw new TypeError("a lock or permit belongs to the process that acquired it, so pass its name or its Semaphore");
   }
 }
 

@@ -4,6 +4,8 @@ import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { type Duration, parseDuration } from "../base/units/duration.ts";
 import { warnOnce } from "../base/warnings.ts";
+import { REDUCE } from "../codec/classes/serializers.ts";
+import { type Destination, REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
 import { Code, LimitAction } from "../native/code.ts";
 import { Limited, LimitOverflow, u64 } from "../native/layout.ts";
 import { arrayOver } from "../native/views.ts";
@@ -12,6 +14,7 @@ import { SharedClock } from "../runtime/time/fake-time.ts";
 import { sha256 } from "../runtime/values/hash.ts";
 import { structuresOf } from "../store/access.ts";
 import { checkStore } from "../store/check-store.ts";
+import { handleOpeners, reduceHandle, refuseHandle } from "../store/handles.ts";
 import type { SharedStructures } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { STRUCTURE_RESTORE_TIMEOUT_MS } from "../store/timeouts.ts";
@@ -152,6 +155,24 @@ export class RateLimiter {
     const header = arrayOver(Uint32Array, overflow?.buffer ?? new ArrayBuffer(LimitOverflow.size));
     const overflows = u64(header, LimitOverflow.crowded);
     return { bytes: table.buffer.byteLength + u64(header, LimitOverflow.bytes), overflows };
+  }
+
+  /** @internal */
+  [REDUCE](): never {
+    return refuseHandle("RateLimiter");
+  }
+
+  /** @internal */
+  [REDUCE_FOR_STORE]({ destination }: { destination: Destination | null }): unknown[] {
+    const options = { limit: this.limit, window: this.windowMs, keys: this.#keys };
+    return reduceHandle(destination, "RateLimiter", this.#store, this.name, options);
+  }
+
+  static {
+    handleOpeners.set(
+      "RateLimiter",
+      (store, name: string, options: RateLimiterOptions) => new RateLimiter(store, name, options),
+    );
   }
 
   #resultOf(code: number): RateLimit {

@@ -2,7 +2,10 @@ import { checkOptions, showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
+import { REDUCE } from "../codec/classes/serializers.ts";
+import { type Destination, REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
 import { checkStore } from "../store/check-store.ts";
+import { handleOpeners, reduceHandle, refuseHandle } from "../store/handles.ts";
 import type { ClaimRequest } from "../store/shared/claims.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
@@ -83,6 +86,20 @@ export class Semaphore {
     checkOptions(options, "{ permits: 2 }", TRY_OPTION_NAMES);
     const request = this.#request(options?.permits);
     return tryAcquire(this.#queue(), request, Permit);
+  }
+
+  /** @internal */
+  [REDUCE](): never {
+    return refuseHandle("Semaphore");
+  }
+
+  /** @internal */
+  [REDUCE_FOR_STORE]({ destination }: { destination: Destination | null }): unknown[] {
+    return reduceHandle(destination, "Semaphore", this.#store, this.name, this.permits);
+  }
+
+  static {
+    handleOpeners.set("Semaphore", (store, name: string, permits: number) => new Semaphore(store, name, { permits }));
   }
 
   #queue(): PermitQueue {

@@ -25,6 +25,7 @@ export {
 } from "./client/actor-proxy.ts";
 export { PoolClient } from "./client/client.ts";
 export { type TaskContext, taskContext } from "./client/context.ts";
+export { sharedHandle } from "./client/handles.ts";
 export type { MapIterableOptions, MapOptions } from "./client/map.ts";
 export type { Progress } from "./client/progress.ts";
 export { type ContextPropagator, propagateContext } from "./client/propagation.ts";

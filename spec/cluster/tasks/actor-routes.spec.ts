@@ -1,11 +1,14 @@
 /** What actors can do in one pool, they can do on each route that a call takes through a cluster. */
-import { afterAll, beforeAll, describe } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { root } from "../../../scripts/paths.ts";
+import { Channel } from "../../../src/channel/index.ts";
 import { type ConnectedPool, Pool } from "../../../src/tasks/index.ts";
 import { withoutDirectory } from "../../support/directory.ts";
 import { testDeadlocks, testProgress } from "../../tasks/actor-checks.ts";
 import { Cycler } from "../../tasks/cyclic-actors.ts";
+import { report } from "../../tasks/handle-tasks.ts";
+import { errorOf } from "../../tasks/pool-kinds.ts";
 import { testGeneratorMethods } from "../../tasks/stream-checks.ts";
 import { Tokens } from "../../tasks/streaming-actors.ts";
 import { TestCluster } from "../cluster.ts";
@@ -25,6 +28,14 @@ describe.skipIf(withoutDirectory)("in a cluster", () => {
     pool = stack.use(await Pool.connect("main", { directory: cluster.nodes[0]!.folder.path }));
   }, 60_000);
   afterAll(() => stack.disposeAsync());
+
+  test("a channel works on its own node, and says why it cannot on another", async () => {
+    using progress = Channel.open<number>(pool!.store, "progress");
+    await pool!.run(report.with({ near: pool!.store.put(0) }), 1, progress);
+    const error = await errorOf(pool!.run(report.with(GPU), 2, progress));
+    expect(error.message).toContain('"progress" is in the shared memory of another node');
+    expect(progress.length).toBe(1);
+  }, 60_000);
 
   describe.each([
     ["placed on another node", false, GPU],

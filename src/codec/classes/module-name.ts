@@ -8,7 +8,7 @@ const OWN = /^plasmid(?:-store)?(?=\/|$)/;
 const ownNames: ReadonlyMap<string, readonly string[]> = new Map([
   ["plasmid-store/arrow", ["tableOf", "tableOfStream"]],
   ["plasmid-store/collections", ["SharedList", "SharedMap", "SharedSet"]],
-  ["plasmid-store/tasks", ["actorProxy", "failedTask", "refStream", "sentActor", "sentTask"]],
+  ["plasmid-store/tasks", ["actorProxy", "failedTask", "refStream", "sentActor", "sentTask", "sharedHandle"]],
   ["plasmid-store/tensor", ["Tensor"]],
 ]);
 
