@@ -1,6 +1,7 @@
 // No frozenness is stored: a read is a copy that can be modified.
 
 import { describe, expect, test } from "bun:test";
+import { attempt } from "../../../src/base/attempt.ts";
 import { forgetClasses } from "../../../src/codec/functions/class-copies.ts";
 import { decode, encode } from "../../../src/codec/index.ts";
 import { deepFreeze } from "../../../src/codec/registry/freeze.ts";
@@ -103,3 +104,21 @@ test("the guards that release 0.9 stored with a shared URL are skipped", () => {
   url.pathname = "/b";
   expect([String(url), Object.getOwnPropertyNames(url)]).toEqual(["https://a.b/b", []]);
 });
+
+// Finds a mutator that a type has not declared, such as one that a new version of a runtime adds.
+test.each(["Map", "Set", "Date", "RegExp", "URL", "URLSearchParams", "Headers"])(
+  "no method or setter changes a shared %s",
+  name => {
+    const shared = deepFreeze(VALUES[name]!());
+    for (const key of Object.getOwnPropertyNames(Object.getPrototypeOf(shared))) {
+      for (const args of [
+        ["a", "2"],
+        [1, 2],
+        [2, () => 2],
+      ])
+        attempt(() => Reflect.get(shared, key).apply(shared, args));
+      attempt(() => Reflect.set(shared, key, "2"));
+      expect([key, encode(shared).toHex()]).toEqual([key, encode(VALUES[name]!()).toHex()]);
+    }
+  },
+);
