@@ -33,6 +33,6 @@ onEachPool((pool, kind) => {
 });
 
 test("the options of a definition are checked", () => {
-  expect(() => actor(import.meta, "A", Scorer, { create: Scorer.load("a") as never })).toThrow("create is");
+  expect(() => actor(import.meta, "A", Scorer, { create: Promise.resolve() as never })).toThrow("create is");
   expect(() => actor(import.meta, "A", Scorer, { restarts: 1 } as never)).toThrow("restarts");
 });
