@@ -563,7 +563,8 @@ static int32_t put_packed(plasmid_store *store, plasmid_packed_item *packed) {
 	const int32_t r = plasmid_put_many(store, &item, 1);
 	packed->is_stored = r == 0;
 	if (r == 0 && packed->ttl_ms != UINT32_MAX)
-		plasmid_expire(store, item.ref.slot, item.ref.id[0], item.ref.id[1], item.ref.id[2], item.ref.id[3], packed->ttl_ms);
+		plasmid_expire(store, item.ref.slot, item.ref.id[0], item.ref.id[1], item.ref.id[2], item.ref.id[3],
+		               packed->ttl_ms);
 	return r;
 }
 

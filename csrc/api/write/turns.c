@@ -168,7 +168,8 @@ PLASMID_API int32_t plasmid_turn_wait(plasmid_store *store, uint32_t name_bytes,
 		return 0;
 	const uint32_t left_ms = expiry_ms + 1 - (uint32_t)pm_monotonic_ms();
 	if ((int32_t)left_ms > 0)
-		pm_futex_wait(&turns->ends, ends, (uint64_t)(left_ms < (uint32_t)block_ms ? left_ms : (uint32_t)block_ms) * 1000000u);
+		pm_futex_wait(&turns->ends, ends,
+		              (uint64_t)(left_ms < (uint32_t)block_ms ? left_ms : (uint32_t)block_ms) * 1000000u);
 	return 0;
 }
 
