@@ -12,7 +12,7 @@ export const MAX_READER_KEYS = 32;
 export const USES_BEFORE_CONSTRUCTOR = 128;
 export const USES_BEFORE_VALUES_READER = 200;
 /** Until the engine has optimized it, a key reader is slower than the loop that all shapes share. */
-export const USES_BEFORE_KEY_READER = 4096;
+export const USES_BEFORE_KEY_READER = 2048;
 
 /** The first shapes of a thread are probably here to stay, so the number of uses starts low and grows with each. */
 let compiled = 0;
