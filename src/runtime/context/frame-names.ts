@@ -2,7 +2,7 @@
 
 /** Returns the function names in a stack trace, innermost first. Those that await the one before begin with "async ". */
 export function frameNames({ stack }: Error): string[] {
-  return typeof stack === "string" ? Array.from(stack.matchAll(/^\s+at ((?:async )?\S*)/gm), ([, name]) => name!) : [];
+  return typeof stack === "string" ? Array.from(stack.matchAll(/^ +at ((?:async )?\S*)/gm), ([, name]) => name!) : [];
 }
 
 /** The name that a stack trace has for a call of `method` on `object`. */
