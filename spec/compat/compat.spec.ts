@@ -7,6 +7,7 @@ import { decode } from "../../src/codec/index.ts";
 import { Bytes } from "../../src/codec/inspect/bytes.ts";
 import { readItem } from "../../src/codec/inspect/item.ts";
 import { FreedError, type ObjectRef, Store, VersionError } from "../../src/index.ts";
+import type { Description } from "../codec/describe.ts";
 import { meaning, type Vector } from "../codec/vectors.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { Child, startProcess } from "../store/process.ts";
@@ -22,7 +23,7 @@ describe("messages of all releases", () => {
   const messages = [...new Map(recorded.map(message => [message.bytes, message])).values()];
 
   for (const message of messages) {
-    test(`still decode: ${message.name}`, () => expect(meaning(message)).toEqual(message.value as never));
+    test(`still decode: ${message.name}`, () => expect(meaning(message)).toEqual(thawed(message.value) as never));
   }
 
   test("still decode: a shared buffer", () => {
@@ -40,6 +41,21 @@ describe("messages of all releases", () => {
     expect(seen.size).toBeGreaterThan(40);
   });
 });
+
+/** Up to 0.9, a message recorded what was frozen or read-only. A read is now a copy that may be modified. */
+function thawed(description: Description): Description {
+  const [WRITABLE_AND_CONFIGURABLE, FROZEN_FUNCTION] = [5, 8];
+  return JSON.parse(JSON.stringify(description), (key, value) => {
+    if (key === "lock") return undefined;
+    if (value?.type === "function" && value.parts[1] & FROZEN_FUNCTION) {
+      // The only members of the recorded one are its `length` and `name`, which were listed because they were frozen.
+      expect(value.parts.slice(6)).toEqual([0, "length", 0, 0, "name", ""]);
+      return { ...value, parts: value.parts.slice(0, 6).with(1, value.parts[1] - FROZEN_FUNCTION) };
+    }
+    if (key !== "extra") return value;
+    return value.map(([name, flags, member]: number[]) => [name, flags! | WRITABLE_AND_CONFIGURABLE, member]);
+  });
+}
 
 /** Returns the extension types of a message in the order of their headers. */
 function typesOf(message: Uint8Array): number[] {
