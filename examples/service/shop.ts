@@ -52,6 +52,6 @@ export function log(event: string, details: object = {}): void {
 export function stopRequested(): Promise<unknown> {
   // The channel to the parent must not keep this process alive afterwards.
   return new Promise(resolve => process.on("SIGINT", resolve).on("SIGTERM", resolve).on("disconnect", resolve)).finally(
-    () => process.connected && process.disconnect(),
+    () => process.connected && process.disconnect!(),
   );
 }

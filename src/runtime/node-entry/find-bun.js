@@ -36,13 +36,9 @@ function executablesBehind(command) {
   const file = realpathSync(command);
   const manifest = join(file, "..", "..", "package.json");
   if (!file.endsWith("bun.exe") || !existsSync(manifest)) return [];
-  return Object.keys(require(manifest).optionalDependencies ?? {})
-    .flatMap(name =>
-      createRequire(manifest)
-        .resolve.paths(name)
-        .map(modules => join(modules, name, "bin", "bun")),
-    )
-    .filter(existsSync);
+  const names = Object.keys(require(manifest).optionalDependencies ?? {});
+  const searched = createRequire(manifest).resolve.paths("bun") ?? [];
+  return searched.flatMap(modules => names.map(name => join(modules, name, "bin", "bun"))).filter(existsSync);
 }
 
 /** Runs the file, so a placeholder or an executable for another platform does not count. */
