@@ -59,6 +59,7 @@ export class Scorer {
   }
 
   step = perform;
+  run = perform;
   count = tally;
   lastByte = lastByte.run;
   batch = batch.run;

@@ -72,6 +72,13 @@ test("a failed start stops all actors, and leaves nothing in the store", async (
   ).toEqual([]);
 }, 60_000);
 
+test("a pool without workers refuses a group for which it has too few resources, but has enough cpus for any", async () => {
+  await using pool = await open({ workers: 0, resources: { gpu: 1 } });
+  await expect(Model.createGroup({ pool, size: 2, resources: { gpu: 1 } })).rejects.toThrow(/too small for 2 actors/);
+  await using group = await Model.createGroup({ size: 2, cpus: 1 });
+  expect(await group.step({ value: 1 })).toBe(1);
+}, 60_000);
+
 test("a group's actors hold resources, and one that is stopped or killed while idle loses no call", async () => {
   await using pool = await open({ resources: { gpu: 3 } });
   const resources = { gpu: 1 };

@@ -1,6 +1,7 @@
-import { afterAll, expect, expectTypeOf, test } from "bun:test";
+import { afterAll, expect, expectTypeOf, mock, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { Readable } from "node:stream";
 import { Channel } from "../../../src/channel/index.ts";
 import { InvalidArgumentError, type ObjectRef } from "../../../src/index.ts";
 import { TaskCancelledError, TaskError } from "../../../src/tasks/index.ts";
@@ -96,6 +97,22 @@ onEachPool(poolOf => {
     await until(() => source.isClosed && linesIn(log).includes("cancelled") && isIdle());
   });
 
+  test("closes a stream that is silent when the loop is left, and unlocks one that has ended", async () => {
+    const pool = poolOf();
+    const readable = new Readable({ objectMode: true, read() {} });
+    readable.push({ value: 0 });
+    const cancel = mock();
+    const web = new ReadableStream<Step>({
+      start: controller => controller.enqueue({ value: 0 }),
+      cancel,
+    });
+    for (const source of [readable, web]) for await (const _ of pool.mapIterable(step, source)) break;
+    expect([readable.destroyed, cancel.mock.calls.length, web.locked]).toEqual([true, 1, false]);
+    const whole = Readable.toWeb(Readable.from(steps(9)));
+    expect(await pool.map(step, whole)).toEqual(range(9));
+    expect(whole.locked).toBe(false);
+  });
+
   test("has closed the source when it throws a failure, and then ends", async () => {
     const source = endless(value => ({ value, fails: value === 5 }));
     const results = poolOf().mapIterable(step, source.items);
@@ -161,8 +178,11 @@ onEachPool(poolOf => {
     for (const _ of range(2)) expect(await pool.map(lastByte, refs)).toEqual(range(3));
   });
 
-  test("refuses invalid arguments at once", () => {
+  test("refuses invalid arguments at once", async () => {
     const pool = poolOf();
+    await using model = await Model.create();
+    expect(model.run).toBeFunction();
+    expect(() => pool.mapIterable(model as never, [])).toThrow(/method of an actor/);
     for (const options of [{ ordered: 0 }, { refs: "yes" }, { chunk: 0 }, { concurrency: 2 }])
       expect(() => pool.mapIterable(step, [], options as never)).toThrow(InvalidArgumentError);
     expect(() => pool.mapIterable(step, 1 as never)).toThrow(/the items are 1/i);

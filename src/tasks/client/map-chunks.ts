@@ -158,7 +158,7 @@ function closedOnAbort(
   sink: ChunkSink,
   arrivalOf: <T>(next: PromiseLike<T>) => Promise<T>,
 ): AsyncIterable<unknown> {
-  const iterator = items[Symbol.asyncIterator]();
+  const iterator = iteratorOf(items, sink);
   const close = () => (sink.closing ??= Promise.try(() => iterator.return?.()));
   const forget = whenAborted(sink.stopped, () => void close().catch(ignore));
   const next = async () => {
@@ -171,6 +171,27 @@ function closedOnAbort(
   };
   // Without a `return`, an error stops the map at once, and that closes the source.
   return { [Symbol.asyncIterator]: () => ({ next }) };
+}
+
+/** The `return` of a stream's own iterator waits behind a pending `next`, so a silent stream would stay open. */
+function iteratorOf(items: AsyncIterable<unknown>, sink: ChunkSink): AsyncIterator<unknown> {
+  if (items instanceof ReadableStream) {
+    const reader = items.getReader();
+    const cancel = async () => {
+      await reader.cancel().finally(() => reader.releaseLock());
+      return { done: true, value: undefined };
+    };
+    return { next: () => reader.read().then(step => (step.done ? cancel() : step)), return: cancel };
+  }
+  const iterator = items[Symbol.asyncIterator]();
+  const { Readable } = process.getBuiltinModule("node:stream");
+  // Destroying the request of an HTTP server would also drop its response.
+  if (!(items instanceof Readable) || ("method" in items && items.method)) return iterator;
+  const destroy = () => {
+    if (sink.isPulling) items.destroy();
+    return iterator.return!();
+  };
+  return { next: () => iterator.next(), return: destroy };
 }
 
 /** Smaller chunks are cheap to copy twice, and many of them would fill the object table. */

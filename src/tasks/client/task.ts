@@ -216,7 +216,8 @@ const BINDING = Symbol.for("plasmid.boundTask");
 export function unbind(given: unknown, method: "map" | "mapIterable" | "run", pool: TaskPool): TaskWithOptions {
   const bound = (given as { [BINDING]?: TaskWithOptions } | undefined)?.[BINDING];
   const found: TaskWithOptions = bound ?? { task: given as Task, options: {} };
-  if (typeof found.task?.run !== "function") {
+  // The handle of an actor may have a method `run` too.
+  if (typeof found.task?.run !== "function" || typeof found.task.module !== "string") {
     const advice = `define one with task()${method === "run" ? "" : ", or pass a method of an actor, as in model.call.predict"}`;
     throw new InvalidArgumentError(`${method} needs a task, but got ${showValue(given)}`, {}, advice);
   }

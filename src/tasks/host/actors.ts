@@ -222,7 +222,7 @@ export class Actors {
     if (name !== undefined) throw this.#invalid("a group cannot have a name", "omit it");
     const { state } = this.#services.scheduler;
     // The last actors would wait for the first ones forever. In a cluster, another node may join.
-    if (placement === undefined || this.others !== undefined || state.config.isInline) return;
+    if (placement === undefined || this.others !== undefined) return;
     const { cpus = 1, resources = {} } = placement.options;
     const amounts = Object.entries(resources).map(
       ([resource, amount]) => [resource, size * amount * (1 - 1e-9)] as const,
