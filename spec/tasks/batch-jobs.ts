@@ -2,7 +2,7 @@
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ActorGroup } from "../../src/tasks/index.ts";
-import { actor, task, taskContext } from "./package.ts";
+import { actor, Pool, task, taskContext } from "./package.ts";
 
 /** What a call does before it returns `value`. */
 export interface Step {
@@ -76,6 +76,10 @@ export class Scorer {
 
 export const useGroup = task(import.meta, "useGroup", (group: ActorGroup<Scorer>) =>
   Promise.all([group, ...group].map((one, value) => one.step({ value }))),
+);
+
+export const mapGroup = task(import.meta, "mapGroup", (group: ActorGroup<Scorer>, items: Step[]) =>
+  Pool.current.map(group.call.step, items),
 );
 
 export const Model = actor(import.meta, "Model", Scorer, { create: Scorer.load });

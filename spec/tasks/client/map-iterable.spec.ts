@@ -8,7 +8,18 @@ import { TaskCancelledError, TaskError } from "../../../src/tasks/index.ts";
 import { hasOverflowed } from "../../support/overflow.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { until } from "../../support/until.ts";
-import { batch, batches, count, lastByte, linesIn, Model, type Step, step, unencodable } from "../batch-jobs.ts";
+import {
+  batch,
+  batches,
+  count,
+  lastByte,
+  linesIn,
+  Model,
+  mapGroup,
+  type Step,
+  step,
+  unencodable,
+} from "../batch-jobs.ts";
 import { onEachPool } from "../pool-kinds.ts";
 
 const range = (length: number) => Array.from({ length }, (_, i) => i);
@@ -111,6 +122,17 @@ onEachPool(poolOf => {
     const whole = Readable.toWeb(Readable.from(steps(9)));
     expect(await pool.map(step, whole)).toEqual(range(9));
     expect(whole.locked).toBe(false);
+  });
+
+  test("stops calling actors when the task that runs it is cancelled", async () => {
+    const [log, gate] = [newFile(), newFile()];
+    await using group = await Model.createGroup({ size: 1 });
+    const items = range(9).map(value => ({ value, log, gate }));
+    const result = mapGroup.submit(group, items);
+    await until(() => linesIn(log).length > 0);
+    poolOf().cancel(result);
+    await expect(poolOf().get(result)).rejects.toThrow(TaskCancelledError);
+    await until(() => linesIn(log).includes("cancelled") && isIdle());
   });
 
   test("has closed the source when it throws a failure, and then ends", async () => {

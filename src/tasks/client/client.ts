@@ -635,8 +635,11 @@ export abstract class PoolClient implements TaskPool {
         "call it for each item",
       );
     const target = bound ?? unbind(given, method, this);
-    const signal = "task" in target ? target.options.signal : target.limits?.signal;
-    return { target, settings: checkMap(method, items, options, signal) };
+    // Cancelling the caller cancels its subtasks, which stops a map of tasks, but not its calls of actors.
+    const caller = bound && currentContext()?.signal;
+    const signals = ["task" in target ? target.options.signal : target.limits?.signal];
+    if (caller?.aborted === false) signals.push(caller);
+    return { target, settings: checkMap(method, items, options, signals) };
   }
 
   #startMap(target: BoundMethod | TaskWithOptions, items: Items, settings: MapSettings): MapStream {

@@ -56,12 +56,12 @@ const OPTION_NAMES = {
   mapIterable: new OptionNames<AllMapOptions>("mapIterable", { ...MAP_NAMES, ordered: "boolean", refs: "boolean" }),
 };
 
-/** Validates the items and options of a map. `bound` is the signal of `with`. @throws InvalidArgumentError */
+/** Validates the items and options of a map. The signals in `bound` also cancel it. @throws InvalidArgumentError */
 export function checkMap(
   method: keyof typeof OPTION_NAMES,
   items: unknown,
   options: AllMapOptions | undefined,
-  bound: AbortSignal | undefined,
+  bound: readonly (AbortSignal | undefined)[],
 ): MapSettings {
   const list = items as Partial<Iterable<unknown> & AsyncIterable<unknown>> | undefined;
   if (typeof (list?.[Symbol.asyncIterator] ?? list?.[Symbol.iterator]) !== "function")
@@ -69,7 +69,8 @@ export function checkMap(
   checkOptions(options, "{ chunk: 16 }", OPTION_NAMES[method]);
   const chunk = options?.chunk ?? 1;
   if (chunk !== Infinity) checkInteger(chunk, "chunk", 1);
-  for (const signal of [bound, options?.signal]) checkSignal(signal);
+  const signals = [...bound, options?.signal].filter(signal => signal !== undefined);
+  for (const signal of signals) checkSignal(signal);
   const args = options?.args ?? [];
   if (!Array.isArray(args))
     throw new InvalidArgumentError("args is not an array", {}, "write { args: [first, second] }");
@@ -79,7 +80,7 @@ export function checkMap(
     args,
     chunk: yieldsRefs ? 1 : chunk,
     timeoutMs: normalizeTimeout(options),
-    signal: bound && options?.signal ? AbortSignal.any([bound, options.signal]) : (bound ?? options?.signal),
+    signal: signals.length > 1 ? AbortSignal.any(signals) : signals[0],
     isCollected,
     isOrdered: !isCollected && options?.ordered !== false,
     yieldsRefs,
