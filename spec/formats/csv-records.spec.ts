@@ -205,15 +205,15 @@ test.each<Case>([
   [
     "Account,Checking,USD\nDate,Payee,Amount\n2024-01-02,Rent,5\n",
     {},
-    "add --header if line 2 is a record, and also --columns Date:string if it is the header",
-    { header: true, ...typed("Date:string") },
+    "add --skip-line 1 for a title, or --header if line 2 is a record",
+    skip("1"),
     [{ Date: "2024-01-02", Payee: "Rent", Amount: "5" }],
   ],
   [
     'Konto;DE12\nSaldo;7\n\nDatum;Betrag\n"02.01.2024";5',
     {},
-    "line 4 is a record, and also --columns Datum:string",
-    { header: true, ...typed("Datum:string") },
+    "add --skip-line 1-3 for a title",
+    skip("1-3"),
     [{ Datum: "02.01.2024", Betrag: "5" }],
   ],
   [
@@ -230,13 +230,7 @@ test.each<Case>([
   ["a,b\n1,Lee, Bo\n", HEADER, "add --ragged", { ragged: true }, [{ a: "1", b: "Lee", _3: " Bo" }]],
   ['"n"\t"m"\n"r"\t1\t2\n', {}, "as R writes it", typed("_1:string"), [{ _1: "r", n: "1", m: "2" }]],
   ["a,b\n1,2\na,b\n", {}, "add --header to skip it", HEADER, [{ a: "1", b: "2" }]],
-  [
-    "Report,,2026-01-01\nk,n,p\na,b,2\n",
-    {},
-    "--columns k:string",
-    { ...HEADER, ...typed("k:string") },
-    [{ k: "a", n: "b", p: "2" }],
-  ],
+  ["Report,,2026-01-01\nk,n,p\na,b,2\n", {}, "add --skip-line 1 for a title", skip("1"), [{ k: "a", n: "b", p: "2" }]],
   ["1,x,\nk,v,w\na,b,c\n", KEYED, "may be data: add --header", HEADER, [["a", { k: "a", v: "b", w: "c" }]]],
   [
     "Bank;ING\nk;v\na;b\n",
@@ -343,6 +337,11 @@ test.each<Case>([
   ['k,Q\nName,Age?\nid,"{""Id"":""Q""}"\na,7', KEYED, "--skip-line 2-3,", skip("2-3"), [["a", { k: "a", Q: "7" }]]],
   ["Q,Q\nAge,Size\n7,8\n", {}, "add --skip-line 2 for", { ...HEADER, ...skip("2") }, [{ Q: "7", Q_1: "8" }]],
   ["k,Q\n,Response\na,red\n", KEYED, "add --skip-line 2,", skip("2"), [["a", { k: "a", Q: "red" }]]],
+  ["# Saved today, by Ann\nk,n\na,1\n", {}, "--skip-line 1 for a title", skip("1"), [{ k: "a", n: "1" }]],
+  ["For:,Sales\nIn:,May\n\nk,n\na,1\n", {}, "--skip-line 1-3 for a title", skip("1-3"), [{ k: "a", n: "1" }]],
+  ["For:,Sales\nk,n\na,1\n", KEYED, "a title, add --skip-line 1,", skip("1"), [["a", { k: "a", n: "1" }]]],
+  ["k,n\na,1\nAll of it is provisional.,\n", {}, "a note: add --skip-line 3,", skip("3"), [{ k: "a", n: "1" }]],
+  ["k,n\na,1\n,\nUpdated:,May\nBy:,Ann\n", {}, "a note: add --skip-line 4-5,", skip("4-5"), [{ k: "a", n: "1" }]],
   ["k,n\na,1\nTotal,1\n", {}, "add --skip-line 3,", skip("3"), [{ k: "a", n: "1" }]],
   [
     "k,n\na,1\n\nb,\n",
@@ -396,6 +395,15 @@ test("a note needs either a label or an empty row above it, also after a long ta
   const table = `k,n\n${"a,1\n".repeat(20_000)}`;
   await expect(read(`${table}Source: us,\n`)).rejects.toThrow("--skip-line 20002,");
   await expect(read(`${table}\nCounted by us, in May\n`)).rejects.toThrow("--skip-line 20003,");
+});
+
+test.each([
+  "k,n\nThis is one sentence.,1\nAnd this is another.,\n",
+  "k,n\na,1\nSmith and Sons Holding Inc.,2\n",
+  "k,n\na,1\nSmith and Sons Holding Inc.,\nb,2\n",
+  "k,n\na,1\n\nb:,2\nc,3\n",
+])("a record that has a sentence or a colon is no note: %j", async input => {
+  expect(await read(input)).toHaveLength(input.trim().split(/\n+/).length - 1);
 });
 
 test("one row that needs its quotes settles them for the rows before and after it", async () => {

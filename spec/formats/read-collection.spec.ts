@@ -148,6 +148,17 @@ test("a single record that may wrap the real ones needs a path, or to be a line"
   expect((await read(page, { key: "k", format: "jsonLines" })).members).toEqual([["page", JSON.parse(page)]]);
 });
 
+test.each([
+  ['{"status":"ok","data":{"items":[{"k":1}]}}', "data.items"],
+  ['{"data":{"shop":{"users":[{"k":1}]}}}', "data.shop.users"],
+  ['{"results":[{"k":1}]}', "results"],
+])("a wrapper may be nested, or have no other property: %s", async (input, path) => {
+  for (const request of [{ key: "k" }, { as: "map" }] as const)
+    await expect(read(input, request)).rejects.toThrow(`add --path ${path}`);
+  expect((await read(input, { key: "k", path })).members).toEqual(entriesOf(1));
+  expect((await read(input, { hasPath: true })).members).toEqual(Object.entries(JSON.parse(input)));
+});
+
 test("every kind of collection refuses an object that wraps the records", async () => {
   const page = (results: unknown) => JSON.stringify({ count: 2, results });
   for (const request of [{ key: "k" }, { as: "list" }, { as: "set" }, { as: "map" }] as const)

@@ -20,6 +20,16 @@ export function isSparse({ cells }: Row, width: number): boolean {
   return 2 * cells.filter((cell, i) => isFilled(cell) && !(i > 0 && /^ \p{L}/u.test(cell))).length <= width;
 }
 
+/** Whether a row is sparse, or a caption with its value, as in `Last updated:,2024-05-01`. */
+function isLikeNote(row: Row, width: number): boolean {
+  return isSparse(row, width) || row.cells[0]!.trimEnd().endsWith(":");
+}
+
+/** Whether the first cell has four words or more, and ends with a period. */
+function startsWithSentence({ cells: [cell] }: Row): boolean {
+  return cell!.endsWith(".") && /^(?:\S+ +){3}/.test(cell!);
+}
+
 /** Formats the option that skips the rows from `first` to `last`. */
 export function skipOption({ option }: CsvOptions, first: Pick<Row, "line">, last = first): string {
   return option("skip-line", first.line === last.line ? `${first.line}` : `${first.line}-${last.line}`);
@@ -75,11 +85,18 @@ export class Footer {
 
   #mayBeNote(row: Row, width: number): boolean {
     const { header } = this.options;
-    if (this.#notes.length > 0) return isLabelled(row) || isSparse(row, width);
-    if (!row.isApart) return header === undefined && NOTE.test(row.cells[0]!) && isSparse(row, width);
+    if (this.#notes.length > 0) return isLabelled(row) || isLikeNote(row, width);
+    if (!row.isApart)
+      return header === undefined && (NOTE.test(row.cells[0]!) || this.#isProse(row)) && isSparse(row, width);
     if (isLabelled(row)) return true;
     const isDense = this.#first !== undefined && !isSparse(this.#first, width);
-    return isDense && !this.#hasGaps && !(header && this.mayConfirm) && isSparse(row, width);
+    return isDense && !this.#hasGaps && !(header && this.mayConfirm) && isLikeNote(row, width);
+  }
+
+  /** Whether a row is only a sentence, in a column that has none in the first record. */
+  #isProse(row: Row): boolean {
+    const first = this.#first;
+    return startsWithSentence(row) && !row.cells.slice(1).some(isFilled) && !!first && !startsWithSentence(first);
   }
 
   #isCertain(): boolean {

@@ -160,7 +160,9 @@ export class CsvReader {
     const isFaulty = sample.some(row => this.#widthOf(row) > names.length || this.#equalsHeader(row));
     const isInDoubt = !header && (!isFaulty || this.#options.ragged || this.#width !== undefined);
     // This comes first, because the other errors advise an option that would store a second header as a record.
-    if (isInDoubt) this.#checkSecondHeader(row, sample, [names, ...below]);
+    // A row that lacks a named column is not the header at all.
+    const hasNamed = this.#named.every(name => this.#columns.some(column => column.name === name));
+    if (isInDoubt && hasNamed) this.#checkSecondHeader(row, sample, [names, ...below]);
     const renamed = this.#columns.findIndex(({ name }, i) => name !== (names[i] || `_${i + 1}`));
     if (renamed >= 0 && !header) {
       const [name, unique] = [names[renamed] || `_${renamed + 1}`, this.#columns[renamed]!.name].map(showValue);
@@ -198,11 +200,11 @@ export class CsvReader {
     const { option } = options;
     const skip = (count: number) => `add ${skipOption(options, sample[0]!, sample[count - 1])}`;
     const at = this.#named.length === 0 ? lastHeaderIn(table, options) : -1;
-    const name = table[at]?.find(name => name !== "" && !table.slice(0, at).some(cells => cells.includes(name)));
-    if (at > 0 && name !== undefined) {
-      const other = `line ${sample[at - 1]!.line}`;
-      const advice = `add ${option("header")} if ${other} is a record, and also ${option("columns", `${name}:string`)} if it is the header`;
-      fail(row, `the header may be this line or ${other}: ${skip(at)} for a second header or units. Or ${advice}`);
+    // A row that only repeats cells from above it is no other header.
+    if (at > 0 && table[at]!.some(name => name !== "" && !table.slice(0, at).some(cells => cells.includes(name)))) {
+      const { line } = sample[at - 1]!;
+      const advice = `add ${skipOption(options, row, { line: line - 1 })} for a title, or ${option("header")} if line ${line} is a record`;
+      fail(row, `the header may be this line or line ${line}: ${skip(at)} for a second header or units. Or ${advice}`);
     }
     const { count, unit } = unitIn(table.slice(1), i => !this.#types.get(this.#columns[i]?.name ?? ""), options) ?? {};
     const problem = `the row has ${showValue(unit)} above the records, like a second header or a row of units`;

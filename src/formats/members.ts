@@ -30,8 +30,8 @@ export class Members {
   readonly #lineOffsets: [from: number, offset: number][] = [];
   /** A hint for input with only one record, which seems to wrap the real ones. */
   pathAdvice: string | undefined;
-  /** Of the properties of an object that is read as a map: the first two arrays, and whether any has another type. */
-  readonly #arrays: [name: string, first: unknown][] = [];
+  /** Of an object that is read as a map: its first two arrays, and whether any property has another type. */
+  readonly #arrays: [path: string, first: unknown][] = [];
   #isMixed = false;
 
   constructor(options: MemberOptions) {
@@ -58,15 +58,18 @@ export class Members {
   }
 
   noteProperty([name, value]: [string, unknown]): void {
-    if (!Array.isArray(value)) this.#isMixed ||= value !== null;
-    else if (this.#arrays.length < 2) this.#arrays.push([name, value[0]]);
+    const inner = isPlainObject(value) && LIST_NAME.test(name) ? pathOfArray(value, isPlainObject) : undefined;
+    if (inner === undefined && !Array.isArray(value)) this.#isMixed ||= value !== null;
+    else if (this.#arrays.length < 2)
+      this.#arrays.push(inner === undefined ? [name, (value as unknown[])[0]] : [`${name}.${inner}`, {}]);
   }
 
-  /** A hint for an object that seems to be no map, because it has one array of records among values of other types. */
+  /** A hint for an object whose one array of records is among values of other types, or is named like a list. */
   get wrapperAdvice(): string | undefined {
-    if (this.#arrays.length !== 1 || !this.#isMixed) return undefined;
+    if (this.#arrays.length !== 1) return undefined;
     const { option } = this.#options;
     const [path, first] = this.#arrays[0]!;
+    if (!this.#isMixed && !LIST_NAME.test(path.split(".")[0]!)) return undefined;
     if (!isPlainObject(first) && !(isPair(first) && typeof first[0] === "string")) return undefined;
     const key = isPair(first) ? "" : ` and ${option("key", "FIELD")}`;
     return `${this.#pathAdvice(path)}${key}. If its properties are the entries, add ${option("path", ".")}`;
