@@ -1,7 +1,7 @@
 import { get, storePath } from "./api.ts";
 import type { ObjectPage, ObjectRow, Related } from "./data.ts";
 import { button, choice, el, labelled, onTyped, searchFields } from "./elements.ts";
-import { ageText, bytesText, countText, plural } from "./units.ts";
+import { ageText, bytesText, plural } from "./units.ts";
 import { addressOf, type View, type ViewContext } from "./view.ts";
 import { WindowTable } from "./window-table.ts";
 
@@ -58,7 +58,7 @@ function tableOf(
       const page = await get<ObjectPage>(storePath(store, "objects", { ...order, ...filter, ...after }), signal);
       return { rows: page.objects, cursor: page.cursor };
     },
-    describe: count => `${countText(count)} objects`,
+    describe: count => plural(count, "object"),
     status,
     signal,
   });
