@@ -40,7 +40,7 @@ import {
   limitsOf,
   OPTION_KEYS,
 } from "./options.ts";
-import { Outbox } from "./outbox.ts";
+import { ChannelOutbox } from "./outbox.ts";
 import type { MessageInfo, PeekOptions } from "./peek.ts";
 import type { Requeued, RequeueOptions } from "./requeue.ts";
 import { MESSAGES_PER_CLOCK_READ, TIME_SLICE_MS } from "./timeouts.ts";
@@ -90,7 +90,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   readonly [LOCATION]: string;
   readonly #store: Store;
   readonly #calls: ChannelCalls;
-  readonly #outbox: Outbox;
+  readonly #outbox: ChannelOutbox;
   readonly #inboxes = new Set<Inbox>();
   /** The inboxes of `each`, whose running jobs outlast `close`. */
   readonly #consumed = new WeakSet<Inbox>();
@@ -102,7 +102,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     this[LOCATION] = store[LOCATION];
     this.#store = store;
     this.#calls = calls;
-    this.#outbox = new Outbox(store, calls);
+    this.#outbox = new ChannelOutbox(store, calls);
   }
 
   /**

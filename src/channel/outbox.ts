@@ -48,7 +48,7 @@ interface Pending {
 
 /** The values of one send call, which are sent in order as room becomes available. */
 class SendBatch implements Pending {
-  readonly #outbox: Outbox;
+  readonly #outbox: ChannelOutbox;
   readonly #delayMs: number;
   #values: readonly unknown[];
   #next = 0;
@@ -64,7 +64,7 @@ class SendBatch implements Pending {
   isBusy = false;
   error: unknown;
 
-  constructor(outbox: Outbox, values: readonly unknown[], delayMs: number, stored?: ObjectRef) {
+  constructor(outbox: ChannelOutbox, values: readonly unknown[], delayMs: number, stored?: ObjectRef) {
     this.#object = stored;
     this.#outbox = outbox;
     this.#delayMs = delayMs;
@@ -219,7 +219,7 @@ function release(value: unknown): void {
 }
 
 /** This thread's sending side of a channel. Sends that find the channel full are queued here in order. */
-export class Outbox {
+export class ChannelOutbox {
   readonly calls: ChannelCalls;
   readonly segment: ChannelCalls["segment"];
   readonly codec: ChannelCalls["structures"]["codec"];

@@ -11,10 +11,10 @@ import { partitionPoint } from "../base/arrays/binary-search.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { dateOf, decimalOf, durationOf, intervalOf, Scalar, timeOf, timestampOf } from "./scalars.ts";
 
-export type Cell = null | boolean | number | bigint | string | Uint8Array | Scalar | Group;
+export type Cell = null | boolean | number | bigint | string | Uint8Array | Scalar | NestedCell;
 
 /** A list, or a struct if it has `names`. Members are read on demand, because a preview needs only the first few. */
-export class Group {
+export class NestedCell {
   constructor(
     readonly length: number,
     readonly at: (index: number) => Cell,
@@ -46,10 +46,10 @@ interface Column {
 type Reader = (index: number) => Cell;
 
 /** The rows of a table. Each one is a struct. */
-export function rowsOf({ names, children, numRows }: Table): Group {
+export function rowsOf({ names, children, numRows }: Table): NestedCell {
   const dictionaries: Dictionaries = new Map();
   const columns = children.map(column => columnReader(column, dictionaries));
-  return new Group(numRows, structReader(names.map(String), columns));
+  return new NestedCell(numRows, structReader(names.map(String), columns));
 }
 
 /** One reader per dictionary, cached because many batches can share a dictionary, and building its reader is costly. */
@@ -86,7 +86,7 @@ function valueReader(batch: Batch, dictionaries: Dictionaries): Reader {
   const data = (batch.data ?? []).map(bufferOf);
   const list = (start: number, length: number) => {
     checkRange(start, start + length, batch.children[0]!.length);
-    return new Group(length, i => children[0]!(start + i));
+    return new NestedCell(length, i => children[0]!(start + i));
   };
   switch (type.typeId) {
     case Type.Null:
@@ -141,9 +141,9 @@ function valueReader(batch: Batch, dictionaries: Dictionaries): Reader {
       // Return a map as a list of pairs, because its keys can have any type and can repeat.
       return i => {
         const entries = list(Number(offsets[i]), Number(offsets[i + 1]) - Number(offsets[i]));
-        return new Group(entries.length, entry => {
+        return new NestedCell(entries.length, entry => {
           const pair = entries.at(entry);
-          return pair instanceof Group ? new Group(pair.length, pair.at) : pair;
+          return pair instanceof NestedCell ? new NestedCell(pair.length, pair.at) : pair;
         });
       };
     case Type.Struct:
@@ -171,7 +171,7 @@ function valueReader(batch: Batch, dictionaries: Dictionaries): Reader {
 }
 
 function structReader(names: readonly string[], fields: readonly Reader[]): Reader {
-  return row => new Group(fields.length, field => fields[field]!(row), names);
+  return row => new NestedCell(fields.length, field => fields[field]!(row), names);
 }
 
 /** A little-endian signed integer of 4, 8, 16 or 32 bytes. */

@@ -5,7 +5,7 @@ import { countLineBreaks, decodeTextStream, EncodingError, encodingNamed } from 
 import { SharedList, SharedMap, SharedSet } from "../collections/index.ts";
 import { Builder } from "../collections/write/builder.ts";
 import { loadArrow, openArrow } from "./arrow.ts";
-import { type Cell, Group, rowsOf, uniqueNames } from "./cells.ts";
+import { type Cell, NestedCell, rowsOf, uniqueNames } from "./cells.ts";
 import { type Input, readAll } from "./chunks.ts";
 import { COLUMN_TYPES, columnsOf } from "./csv-columns.ts";
 import { type CsvOptions, delimiterNamed, lineRangesOf } from "./csv-dialect.ts";
@@ -298,11 +298,11 @@ function* tableRecords(table: Table, onRow: (bytes: number) => void): Generator<
         cell.json ?? fail({ line: undefined, index }, "a string is not valid UTF-8: give its column a binary type"),
       );
     if (cell === null || typeof cell === "number" || typeof cell === "boolean") return cell;
-    bytes += cell instanceof Group ? VALUE_BYTES * cell.length : cell.length;
+    bytes += cell instanceof NestedCell ? VALUE_BYTES * cell.length : cell.length;
     if (bytes > MAX_RECORD_LENGTH)
       throw new RecordError(`index ${index}: the row is larger than the limit of ${MAX_RECORD_LENGTH} bytes`);
     // A copy, because a view would be stored with the table's whole buffer.
-    if (!(cell instanceof Group)) return typeof cell === "string" ? cell : new Uint8Array(cell);
+    if (!(cell instanceof NestedCell)) return typeof cell === "string" ? cell : new Uint8Array(cell);
     if (cell.names === undefined) return Array.from({ length: cell.length }, (_, i) => convert(cell.at(i)));
     const record = {};
     namesOf.getOrInsertComputed(cell.names, uniqueNames).forEach((name, i) => {

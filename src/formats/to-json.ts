@@ -7,7 +7,7 @@ import { addAncestor, nameOf, namesOf, standInOf, textOf } from "../collections/
 import { isOrdinaryArray } from "../runtime/values/object-size.ts";
 import { Tensor } from "../tensor/index.ts";
 import { isTable } from "./arrow.ts";
-import { type Cell, Group, rowsOf, uniqueNames } from "./cells.ts";
+import { type Cell, NestedCell, rowsOf, uniqueNames } from "./cells.ts";
 import type { Collection } from "./collections.ts";
 import { keyToJson } from "./json-keys.ts";
 import { int64Json, Scalar } from "./scalars.ts";
@@ -218,7 +218,7 @@ class Writer {
     if (typeof cell === "bigint") return int64Json(cell);
     if (cell instanceof Scalar) return cell.json ?? failInvalidText();
     if (cell instanceof Uint8Array) return this.#elements(cell);
-    if (!(cell instanceof Group)) return JSON.stringify(cell);
+    if (!(cell instanceof NestedCell)) return JSON.stringify(cell);
     const keys = cell.names && this.#uniqueNames.getOrInsertComputed(cell.names, uniqueNames);
     return this.#container(cell.length, i => this.#cell(cell.at(i)), keys);
   }

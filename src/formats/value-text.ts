@@ -3,7 +3,7 @@
 import type { OpaqueValue } from "../codec/index.ts";
 import { EXT_INSTANCE } from "../codec/wire/constants.ts";
 import type { Tensor } from "../tensor/index.ts";
-import { type Cell, Group } from "./cells.ts";
+import { type Cell, NestedCell } from "./cells.ts";
 import { Scalar } from "./scalars.ts";
 
 /** Formats a cell for display, truncated to `maxLength` characters plus an ellipsis. */
@@ -22,7 +22,7 @@ function quotedText(cell: Cell, room: number): string {
   if (typeof cell === "string") return JSON.stringify(cell.slice(0, Math.max(0, room)));
   if (cell instanceof Scalar) return cell.text;
   if (cell instanceof Uint8Array) return `0x${cell.subarray(0, Math.max(0, room)).toHex()}`;
-  if (!(cell instanceof Group)) return primitiveText(cell);
+  if (!(cell instanceof NestedCell)) return primitiveText(cell);
   const { length, names } = cell;
   let text = names === undefined ? "[" : "{";
   for (let i = 0; i < length && text.length <= room; i++) {

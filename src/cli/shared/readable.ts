@@ -6,7 +6,7 @@ import { OpaqueName, OpaqueValue } from "../../codec/index.ts";
 import { keptClassOf } from "../../codec/inspect/kept-names.ts";
 import { textFormOf } from "../../codec/registry/by-prototype.ts";
 import { isTable } from "../../formats/arrow.ts";
-import { type Group, rowsOf } from "../../formats/cells.ts";
+import { type NestedCell, rowsOf } from "../../formats/cells.ts";
 import { cellText, elementAt, opaqueFields, primitiveText } from "../../formats/value-text.ts";
 import { inspect as inspectNatively, stringWidth } from "../../runtime/values/values.ts";
 import { Tensor } from "../../tensor/index.ts";
@@ -63,7 +63,7 @@ function inspectHook(this: object, depth: number, options: InspectOptions): unkn
   if (isTable(this)) {
     const rows = rowsOf(this);
     return drawTable(this.names.map(String), rows.length, row => {
-      const { length, at } = rows.at(row) as Group;
+      const { length, at } = rows.at(row) as NestedCell;
       return Array.from({ length }, (_, column) => cellText(at(column), MAX_CELL_LENGTH));
     });
   }

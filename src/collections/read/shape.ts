@@ -10,7 +10,7 @@ const USES_BEFORE_CODE = 50;
 export const USES_BEFORE_INLINING = 10_000;
 
 /** The property names and the kind that a set of records have in common. */
-export class Shape {
+export class StoredShape {
   readonly names: readonly string[];
   readonly kind: StoredKind | null;
   #code: RecordReader | null = null;

@@ -12,7 +12,7 @@ import { AsciiWindow } from "./ascii-window.ts";
 import { Cursor, checkNotReleased, Items } from "./cursor.ts";
 import { sizeOf } from "./layout.ts";
 import { isCollection, NestedCache } from "./nested-cache.ts";
-import { Shape } from "./shape.ts";
+import { StoredShape } from "./shape.ts";
 import { type Classes, StoredKind } from "./stored-kind.ts";
 
 const NO_ITEMS = new Items([new Uint32Array(0), new Uint8Array(0), []]);
@@ -55,7 +55,7 @@ export class ValueReader extends Cursor implements Classes {
   readonly #refs: readonly unknown[];
   readonly #options: DecoderOptions | undefined;
   readonly #decoderClass: DecoderClass;
-  readonly #shapes: (Shape | undefined)[];
+  readonly #shapes: (StoredShape | undefined)[];
   readonly #totalBufferBytes: number;
   readonly #pacingShift: number;
   /** The bytes of buffers that the current read has used. */
@@ -384,7 +384,7 @@ export class ValueReader extends Cursor implements Classes {
     return chunk.subarray(start, start + size);
   }
 
-  shape(number: number): Shape {
+  shape(number: number): StoredShape {
     return this.#shapes[number] ?? this.#loadShape(number);
   }
 
@@ -401,13 +401,13 @@ export class ValueReader extends Cursor implements Classes {
     return this.strings[number] ?? this.#loadString(number);
   }
 
-  #loadShape(number: number): Shape {
+  #loadShape(number: number): StoredShape {
     const shape = this.#keepingPosition(() => {
       this.#openStrings(this.#shapeItems, number, f.MAX_SHAPE_BYTES);
       const kind = StoredKind.read(this);
       const names = [this.#readString()];
       while (this.p < this.end) names.push(this.#readString());
-      return new Shape(names, kind);
+      return new StoredShape(names, kind);
     });
     this.#shapes[number] = shape;
     return shape;

@@ -11,7 +11,7 @@ import { ValueReader } from "../read/value-reader.ts";
 import { AreaBuilder } from "./area-builder.ts";
 import { IndexBuilder, KEYS_PER_STEP, type Keys, seedsFrom } from "./index-builder.ts";
 import { sortedOrder } from "./sort.ts";
-import { ValueWriter } from "./value-writer.ts";
+import { EntryValueWriter } from "./value-writer.ts";
 
 /** An entry starts with its size, for which one byte is reserved. */
 export const START = 1;
@@ -30,7 +30,7 @@ export type OnRepeat = (key: Key, entries: [first: number, later: number], value
 
 /** Builds a collection. Each entry is encoded when it is added, so the source's values need not stay in the heap. */
 export class Builder {
-  readonly #writer: ValueWriter;
+  readonly #writer: EntryValueWriter;
   readonly #entries = new AreaBuilder();
   readonly #buffers = new AreaBuilder(f.BUFFER_ALIGNMENT);
   readonly #isLayer: boolean;
@@ -42,7 +42,7 @@ export class Builder {
    * tables, so that merging them only has to copy bytes.
    */
   constructor(isLayer = false) {
-    this.#writer = new ValueWriter(isLayer, this.#buffers);
+    this.#writer = new EntryValueWriter(isLayer, this.#buffers);
     this.#isLayer = isLayer;
   }
 
@@ -101,7 +101,7 @@ export class Builder {
     }
   }
 
-  /** See `ValueWriter.adoptShapes`. */
+  /** See `EntryValueWriter.adoptShapes`. */
   adoptShapes(source: f.Layout): void {
     this.#writer.adoptShapes(source);
   }

@@ -4,12 +4,12 @@ import type { Layout } from "../format.ts";
 import * as f from "../format.ts";
 import type { Kind } from "../kind.ts";
 import { type Cursor, Items } from "../read/cursor.ts";
-import type { Shape } from "../read/shape.ts";
+import type { StoredShape } from "../read/shape.ts";
 import { StoredKind } from "../read/stored-kind.ts";
 import { ValueReader } from "../read/value-reader.ts";
 import { copyBytes } from "./byte-writer.ts";
 import { writeKind } from "./shapes.ts";
-import type { ValueWriter } from "./value-writer.ts";
+import type { EntryValueWriter } from "./value-writer.ts";
 
 /** Detects nested collections without decoding: a message with one contains this module specifier. */
 const COLLECTION_MARK = Buffer.from(f.MODULE);
@@ -21,7 +21,7 @@ const MAX_FIXED_SIZE = 1 + f.TAG_PAYLOAD;
  * shapes are recounted and renumbered, so the result is as compact as a collection built from the same values.
  */
 export class EntryCopier {
-  readonly #writer: ValueWriter;
+  readonly #writer: EntryValueWriter;
   readonly #reader: ValueReader;
   readonly #entries: Items;
   readonly #hasRefs: boolean;
@@ -31,7 +31,7 @@ export class EntryCopier {
   readonly #shapeNumbers: number[];
   readonly #limit: CopyLimit;
 
-  constructor(source: f.Layout, writer: ValueWriter) {
+  constructor(source: f.Layout, writer: EntryValueWriter) {
     this.#writer = writer;
     this.#reader = new ValueReader(source, undefined, InertDecoder);
     this.#entries = new Items(source.entries);
@@ -133,7 +133,7 @@ export class EntryCopier {
 
   #copyRecord(p: number, depth: number): number {
     const old = this.#reader.readVarint();
-    const shape: Shape = this.#reader.shape(old);
+    const shape: StoredShape = this.#reader.shape(old);
     const { names, kind } = shape;
     this.#reader.skipOffsets(names.length);
     if (this.#shapeNumbers[old] === 0) this.#shapeNumbers[old] = 1 + this.#writer.shapeOf(names, kind);

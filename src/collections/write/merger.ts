@@ -6,7 +6,7 @@ import { CopyLimit, EntryCopier } from "./entry-copier.ts";
 import { IndexBuilder, seedsFrom } from "./index-builder.ts";
 import { copyOf, RangeArea } from "./range-area.ts";
 import type { Usage } from "./usage.ts";
-import { ValueWriter } from "./value-writer.ts";
+import { EntryValueWriter } from "./value-writer.ts";
 
 /** From this size, comparing a rewritten entry with its original is cheaper than keeping a copy of it. */
 const MIN_COMPARED_BYTES = 1024;
@@ -21,12 +21,12 @@ export type Copy = (item: number) => void;
 export class Merger {
   readonly #entries = new RangeArea();
   readonly #buffers = new RangeArea(f.BUFFER_ALIGNMENT);
-  readonly #writer: ValueWriter;
+  readonly #writer: EntryValueWriter;
   readonly #isLayer: boolean;
 
   /** See `Builder` for `isLayer`. */
   constructor(isLayer = false) {
-    this.#writer = new ValueWriter(isLayer, this.#buffers);
+    this.#writer = new EntryValueWriter(isLayer, this.#buffers);
     this.#isLayer = isLayer;
   }
 

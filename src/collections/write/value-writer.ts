@@ -34,7 +34,7 @@ const INSEPARABLE = Symbol("inseparable");
  * the value. The whole value becomes one message if it has a cycle, if a repeated object contains another, or if an
  * embedded message shares an object with another part.
  */
-export class ValueWriter extends ByteWriter {
+export class EntryValueWriter extends ByteWriter {
   readonly #strings: FrequentStrings | null;
   readonly shapes: Shapes;
   readonly #typeOptions = entryTypeOptions();

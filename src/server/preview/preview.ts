@@ -5,7 +5,7 @@ import { treeLines } from "../../codec/inspect/print-tree.ts";
 import { readTree } from "../../codec/inspect/tree.ts";
 import { type PartMessages, partRefsOf, referenceTable, withParts } from "../../copy/stored-parts.ts";
 import { isTable } from "../../formats/arrow.ts";
-import { type Group, rowsOf } from "../../formats/cells.ts";
+import { type NestedCell, rowsOf } from "../../formats/cells.ts";
 import { isCollection } from "../../formats/collections.ts";
 import { isNumeric } from "../../formats/data-formats.ts";
 import { entryAt } from "../../formats/entry.ts";
@@ -104,7 +104,7 @@ function previewTable(table: Table): Preview {
   const columns = table.names.slice(0, COLUMNS).map(name => truncate(String(name)));
   const rows = rowsOf(table);
   const cells = Array.from({ length: Math.min(ROWS, rows.length) }, (_, i) => {
-    const row = rows.at(i) as Group;
+    const row = rows.at(i) as NestedCell;
     return columns.map((_, column) => cellText(row.at(column), MAX_TEXT_LENGTH));
   });
   return { kind: "table", rows: rows.length, width: table.names.length, columns, cells };

@@ -6,7 +6,7 @@ import { OpaqueName, OpaqueValue } from "../../codec/index.ts";
 import { keptClassOf, keysWithoutHints } from "../../codec/inspect/kept-names.ts";
 import { textFormOf } from "../../codec/registry/by-prototype.ts";
 import { isTable } from "../../formats/arrow.ts";
-import { Group, rowsOf } from "../../formats/cells.ts";
+import { NestedCell, rowsOf } from "../../formats/cells.ts";
 import { type Collection, describeCollection, isCollection, lazyEntries } from "../../formats/collections.ts";
 import { isNumeric } from "../../formats/data-formats.ts";
 import { Scalar } from "../../formats/scalars.ts";
@@ -104,7 +104,7 @@ function containerOf(value: unknown): Container | undefined {
     const { numRows } = value;
     return { type: `table, ${numRows}`, count: numRows, entries: () => members(rowsOf(value)) };
   }
-  if (value instanceof Group) {
+  if (value instanceof NestedCell) {
     const { length, names } = value;
     return { type: `${names ? "struct" : "list"}, ${length}`, count: length, entries: () => members(value) };
   }
@@ -135,7 +135,7 @@ function* numbered(values: Iterable<unknown>): Generator<Entry> {
   for (const value of values) yield [String(at++), value];
 }
 
-function* members({ length, at, names }: Group): Generator<Entry> {
+function* members({ length, at, names }: NestedCell): Generator<Entry> {
   for (let i = 0; i < length; i++) yield [names?.[i] ?? String(i), at(i)];
 }
 

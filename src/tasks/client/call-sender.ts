@@ -11,7 +11,7 @@ import type { ActorAddress } from "../protocol/messages.ts";
 import { ENTRIES_PER_CALL } from "../protocol/store-share.ts";
 import { beforeReturn, currentCaller, currentContext } from "./context.ts";
 import { type CallRequest, type DeferredCall, DeferredCalls, dropStored, stageOf } from "./deferred-calls.ts";
-import { Outbox, type SenderPool } from "./outbox.ts";
+import { CallOutbox, type SenderPool } from "./outbox.ts";
 
 /** Minimum number of outboxes before the idle ones are dropped. */
 const MIN_SWEEP = 64;
@@ -20,8 +20,8 @@ const MIN_SWEEP = 64;
 export class CallSender {
   readonly deferred: DeferredCalls;
   readonly #pool: SenderPool;
-  readonly #outboxes = new Map<string, Outbox>();
-  #lastOutbox: Outbox | undefined;
+  readonly #outboxes = new Map<string, CallOutbox>();
+  #lastOutbox: CallOutbox | undefined;
   #sweepAt = MIN_SWEEP;
   /** The size of the object table when it was last read. It can grow. */
   #maxObjects = 0;
@@ -60,7 +60,7 @@ export class CallSender {
     return waiter?.promise;
   }
 
-  #defer(call: DeferredCall & { outbox: Outbox }): void {
+  #defer(call: DeferredCall & { outbox: CallOutbox }): void {
     const { outbox, signal } = call;
     const { beforeBlocking } = attachmentOf(outbox.window.store).pendingReads;
     // Release deferred calls before the pool's own listener runs, because that one forwards them to the actor.
@@ -73,7 +73,7 @@ export class CallSender {
   }
 
   // A deferred call's ref also takes a table entry, so accept no more calls than the table could hold once they are sent.
-  #hasRoomForRefs({ window }: Outbox): boolean {
+  #hasRoomForRefs({ window }: CallOutbox): boolean {
     const fits = () => (this.deferred.bySlot.size + window.calls) * ENTRIES_PER_CALL < this.#maxObjects;
     if (fits()) return true;
     window.prune();
@@ -136,14 +136,14 @@ export class CallSender {
     }
   };
 
-  #outboxOf(caller: number, request: Pick<CallRequest, "key" | "isDependent" | "actor">): Outbox {
+  #outboxOf(caller: number, request: Pick<CallRequest, "key" | "isDependent" | "actor">): CallOutbox {
     const { key, isDependent, actor } = request;
     if (this.#lastOutbox?.route.caller === caller && this.#lastOutbox.route.key === key) return this.#lastOutbox;
     const name = `${caller} ${key}`;
     if (!this.#outboxes.has(name)) {
       if (this.#outboxes.size >= this.#sweepAt) this.#sweep();
       const bypass = isDependent ? this.#outboxOf.bind(this, caller, { key: `ready ${key}` }) : undefined;
-      this.#outboxes.set(name, new Outbox(this.#pool, this.deferred, { caller, key, isActor: !!actor, bypass }));
+      this.#outboxes.set(name, new CallOutbox(this.#pool, this.deferred, { caller, key, isActor: !!actor, bypass }));
     }
     this.#lastOutbox = this.#outboxes.get(name)!;
     return this.#lastOutbox;

@@ -64,7 +64,7 @@ export interface CallRequest {
 /** A call that is buffered in this process until there is room in the actor's queue and in the store. */
 export interface DeferredCall extends CallRequest {
   stage: Stage;
-  /** The `Outbox` in whose queue it is. */
+  /** The `CallOutbox` in whose queue it is. */
   outbox: {
     readonly window: CallWindow;
     deferredBytes: number;

@@ -42,11 +42,11 @@ interface Route {
   readonly key: string;
   readonly isActor: boolean;
   /** For tasks with pending arguments, returns the outbox for those that overtake once theirs are ready. */
-  readonly bypass: (() => Outbox) | undefined;
+  readonly bypass: (() => CallOutbox) | undefined;
 }
 
 /** Sends the deferred calls of one route in order, as its window and the store have room for them. */
-export class Outbox {
+export class CallOutbox {
   window: CallWindow;
   deferredBytes = 0;
   readonly #pool: SenderPool;
@@ -57,7 +57,7 @@ export class Outbox {
   #wait: ArgumentsWait;
   /** Resolves once the queue is empty. */
   #drained: Promise<void> | undefined;
-  #bypass: Outbox | undefined;
+  #bypass: CallOutbox | undefined;
 
   constructor(
     pool: SenderPool,
@@ -223,7 +223,7 @@ export class Outbox {
   }
 
   // The sent calls may wait indefinitely for their arguments, so calls whose own are ready go through another window.
-  #overtake(bypass: Outbox): void {
+  #overtake(bypass: CallOutbox): void {
     const { store, concurrency } = this.window;
     const isReady = ({ stage }: DeferredCall) =>
       stage.state === "copied" ? !stage.copy.retained.some(ref => isPending(store, ref)) : stage.state === "stored";

@@ -37,7 +37,7 @@ interface Profile {
 }
 
 /** The planned jobs that one client or task has submitted. */
-class Group {
+class PlannedJobs {
   readonly jobs = new Map<Step, Job>();
   /** The planned actor calls whose inputs are not ready yet. */
   readonly actorCalls = new Map<Step, ActorConsumer>();
@@ -76,7 +76,7 @@ export class Planner {
   readonly #allow: (owner: number, count: number) => void;
   readonly #store: GatedStore;
   readonly #stored: StoredResults;
-  readonly #groups = new Map<number, Group>();
+  readonly #groups = new Map<number, PlannedJobs>();
   readonly #steps = new Map<Job, Step>();
   readonly #profiles = new Map<string, Profile>();
   /** The sizes of large results, from their report until the end of their jobs. */
@@ -175,7 +175,7 @@ export class Planner {
     }
     const { jobs, leaders } = this.#host.state;
     if (!this.#stored.wouldExceed(this.#sizeOf(task) * this.#host.count, STORE_SHARE)) return;
-    const group = new Group(key, new Plan(this.#sizeOf), latest);
+    const group = new PlannedJobs(key, new Plan(this.#sizeOf), latest);
     for (const job of leaders) if (keyOf(job) === key) this.#host.emit({ type: "unpack", job });
     const candidates = jobs.get(parent ?? 0)?.children ?? jobs.values();
     group.incoming = [...candidates]
@@ -187,7 +187,7 @@ export class Planner {
     this.#timer ??= startInterval(() => this.#poll(), PLAN_POLL_MS).unref();
   }
 
-  #drop(group: Group): void {
+  #drop(group: PlannedJobs): void {
     this.#groups.delete(group.key);
     this.#setPaused(group, false);
     for (const job of group.jobs.values()) {
@@ -199,7 +199,7 @@ export class Planner {
     this.#timer = undefined;
   }
 
-  #add(group: Group, job: Job): Step | undefined {
+  #add(group: PlannedJobs, job: Job): Step | undefined {
     const { task, args, needs, stream, each, onEnd } = job.call;
     // A generator runs along with its reader.
     if (isFinal(job.state) || stream) return undefined;
@@ -218,7 +218,7 @@ export class Planner {
     return step;
   }
 
-  #addActorCall(group: Group, call: ActorConsumer): undefined {
+  #addActorCall(group: PlannedJobs, call: ActorConsumer): undefined {
     const { queue, needs } = call;
     const step = new Step(ACTOR_CALL, group.latest.priority, call.number);
     const previous = group.lastCalls.get(queue);
@@ -230,7 +230,7 @@ export class Planner {
   }
 
   // Records that a step reads an object, if that is a result of its group.
-  #link(group: Group, step: Step, ref: ObjectRef, isNested: boolean): void {
+  #link(group: PlannedJobs, step: Step, ref: ObjectRef, isNested: boolean): void {
     const producer = this.#host.producerOf(ref);
     const input = producer === undefined ? this.#stored.take(ref) : this.#steps.get(producer);
     if (input === undefined || (input.state !== "ended" && !group.jobs.has(input))) return;
@@ -239,7 +239,7 @@ export class Planner {
   }
 
   // The planner cannot postpone an actor call. It only waits for the end of one whose inputs are ready.
-  async #awaitActorCall(group: Group, step: Step): Promise<void> {
+  async #awaitActorCall(group: PlannedJobs, step: Step): Promise<void> {
     const { queue, result } = group.actorCalls.get(step)!;
     group.actorCalls.delete(step);
     await this.#store.wait([result]).catch(ignore);
@@ -249,7 +249,7 @@ export class Planner {
     this.#host.dispatch();
   }
 
-  #advance(group: Group, fresh: readonly Step[]): void {
+  #advance(group: PlannedJobs, fresh: readonly Step[]): void {
     const { plan, jobs } = group;
     const start = now();
     const isDue = start >= group.nextPassAt;
@@ -270,7 +270,7 @@ export class Planner {
     if (isDue && ms > FREE_PASS_MS) group.nextPassAt = now() + Math.min(MAX_PAUSE_MS, PASS_PAUSE * ms);
   }
 
-  #apply(group: Group, released: readonly Step[]): void {
+  #apply(group: PlannedJobs, released: readonly Step[]): void {
     const { plan, jobs } = group;
     for (const step of released) {
       group.isShort ??= this.#stored.wouldExceed(plan.finalBytes, 1 - STORE_SHARE);
@@ -283,7 +283,7 @@ export class Planner {
   }
 
   // Admits more than the share while workers are idle. A step that waits for something outside the plan occupies none.
-  #occupy(group: Group, workers: number): void {
+  #occupy(group: PlannedJobs, workers: number): void {
     const { plan } = group;
     const room = () => this.#stored.roomFor(plan.storedBytes) / this.#groups.size;
     for (;;) {
@@ -295,7 +295,7 @@ export class Planner {
     }
   }
 
-  #sort({ plan, jobs }: Group, share: number): void {
+  #sort({ plan, jobs }: PlannedJobs, share: number): void {
     const { state, emit } = this.#host;
     for (const worker of state.workers.values())
       if (worker.hasQueue && worker.jobs.values().some(job => jobs.has(this.#steps.get(job)!)))
@@ -318,7 +318,7 @@ export class Planner {
 
   // Pauses large tasks while their caller is still submitting. If it submits a graph level by level, the consumers come
   // last, and a good order cannot be chosen without them.
-  #checkPause(group: Group): void {
+  #checkPause(group: PlannedJobs): void {
     const { plan, quietPolls, pausedAt = now() } = group;
     const stored = this.#stored;
     const mayPause = quietPolls * PLAN_POLL_MS < timeouts.quietCallerMs && now() - pausedAt < MAX_PAUSE_MS;
@@ -335,7 +335,7 @@ export class Planner {
     if (mayPause && group.isPaused !== wasPaused) group.pausedAt = wasPaused ? undefined : pausedAt;
   }
 
-  #setPaused(group: Group, isPaused: boolean): void {
+  #setPaused(group: PlannedJobs, isPaused: boolean): void {
     if (group.isPaused === isPaused) return;
     group.isPaused = isPaused;
     group.plan.isStale = true;
@@ -373,7 +373,7 @@ export class Planner {
 
   // Doubles the window of a stalled plan. Admitted jobs may depend on postponed ones in ways that their arguments don't
   // show, such as through a channel. Or the results cannot fit at all, and the postponed jobs should not fail one by one.
-  #widen(group: Group): void {
+  #widen(group: PlannedJobs): void {
     const { usedSlots, workers } = this.#host.state;
     const admitted = [...group.jobs.values().filter(job => !job.isPostponed)];
     const isBusy =

@@ -30,7 +30,7 @@ export type Offer = is.Shape<typeof isOffer>;
 export const isOffer = is.object({
   owner: is.string,
   id: is.count,
-  /** The name of the `Group`. */
+  /** The name of the `RequirementGroup`. */
   lane: is.string,
   /** The highest priority in the group. */
   priority: is.number,
@@ -38,7 +38,7 @@ export const isOffer = is.object({
   resources: is.optional(is.record(is.number)),
   /** The tasks are queued for a busy node, so only an idle one should bid. */
   isOverflow: is.optional(is.boolean),
-  /** See `Group`. */
+  /** See `RequirementGroup`. */
   isStuck: is.optional(is.boolean),
 });
 

@@ -5,7 +5,7 @@ import { OFFER_TTL_MS } from "../../timeouts.ts";
 import { dialogWith, ping } from "./dialogs.ts";
 import { isIdle } from "./room.ts";
 import { isAvailable } from "./routing.ts";
-import { ANY_STREAM, type Group, nodeStream, PLAIN_SURPLUS, resourceStream, type State } from "./state.ts";
+import { ANY_STREAM, nodeStream, PLAIN_SURPLUS, type RequirementGroup, resourceStream, type State } from "./state.ts";
 
 /** The maximum number of open offers of a group. */
 export const MAX_OFFERS = 32;
@@ -17,7 +17,7 @@ export function updateOffers(state: State): void {
   }
 }
 
-export function retract(state: State, group: Group, id: number): void {
+export function retract(state: State, group: RequirementGroup, id: number): void {
   const open = group.offers.get(id);
   if (open === undefined) return;
   group.offers.delete(id);
@@ -25,7 +25,7 @@ export function retract(state: State, group: Group, id: number): void {
 }
 
 /** Keeps offers open for `count` jobs, of which `first` has the highest priority. */
-export function updateWindow(state: State, group: Group, count: number, first: Job | undefined): void {
+export function updateWindow(state: State, group: RequirementGroup, count: number, first: Job | undefined): void {
   const { offers, nodes } = group;
   const isSurplus = state.surpluses.has(group.name);
   const size = Math.min(count, nodes.length, MAX_OFFERS);
@@ -55,7 +55,7 @@ export function updateWindow(state: State, group: Group, count: number, first: J
 
 // Returns the streams that need another offer. A shared stream is used only if all its readers may take the tasks,
 // since any other reader would swallow offers. Otherwise the nodes' own streams are used, as any of them may have room.
-function streamsFor(state: State, group: Group, size: number): string[] {
+function streamsFor(state: State, group: RequirementGroup, size: number): string[] {
   const shared = group.isStuck ? undefined : sharedStreamOf(state, group);
   if (shared !== undefined) return Array.from({ length: size - group.offers.size }, () => shared);
   const open = new Set(group.offers.values().map(({ stream }) => stream));
@@ -68,7 +68,7 @@ function streamsFor(state: State, group: Group, size: number): string[] {
     .map(nodeStream);
 }
 
-function sharedStreamOf(state: State, group: Group): string | undefined {
+function sharedStreamOf(state: State, group: RequirementGroup): string | undefined {
   const [name] = Object.keys(group.requirements.resources ?? {});
   const isPlain = group.name === PLAIN_SURPLUS;
   // A reader stops reading a shared stream while an offer from it is too large for its room, so prefer the nodes' own streams.

@@ -8,7 +8,7 @@ import { Failures } from "./failures.ts";
 import { MAX_OFFERS, retract } from "./offers.ts";
 import { MAX_BID } from "./room.ts";
 import { canTake, codeOf, giveToScheduler, isMovable, isUnpinned, reroute, route } from "./routing.ts";
-import { type Dialog, type Group, nodeStream, type State, type Task } from "./state.ts";
+import { type Dialog, nodeStream, type RequirementGroup, type State, type Task } from "./state.ts";
 import { surplusJobs } from "./surplus.ts";
 
 /** A task that cannot run on its own node fails once others have been unable to fetch its arguments this often. */
@@ -109,7 +109,7 @@ export function onBid(state: State, dialog: Dialog, bid: MessageOf<"claim">): vo
 }
 
 // Ends the preference of a group's tasks for its node, whether that came from `near` or from their arguments.
-function unpin(state: State, { jobs, nodes }: Group): void {
+function unpin(state: State, { jobs, nodes }: RequirementGroup): void {
   const tasks = [...jobs.jobs()].map(job => state.tasks.get(job)!);
   const pinned = tasks.filter(({ job, preferred }) => preferred === nodes[0] || !isUnpinned(state, job));
   for (const task of pinned) {

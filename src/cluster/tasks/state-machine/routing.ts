@@ -6,7 +6,7 @@ import { type ActorShare, blockersOf } from "../../../tasks/state-machine/resour
 import { PARKED_TASK_TIMEOUT_MS } from "../../timeouts.ts";
 import { isSilent } from "./dialogs.ts";
 import type { Member, Requirements } from "./events.ts";
-import { Group, type State, surplusName, type Task } from "./state.ts";
+import { RequirementGroup, type State, surplusName, type Task } from "./state.ts";
 
 /** An error message explains at most this many nodes. */
 const MAX_EXPLAINED_NODES = 3;
@@ -130,9 +130,12 @@ export function giveToScheduler(state: State, task: Task, failure?: JobFailure):
   state.effects.push({ type: "schedule", event: { type: "returned", job, isFirst, failure } });
 }
 
-function groupFor(state: State, job: Job, nodes: readonly string[], mayMove: boolean): Group {
+function groupFor(state: State, job: Job, nodes: readonly string[], mayMove: boolean): RequirementGroup {
   const name = `${nodes.length === 1 ? nodes[0] : Bun.hash(nodes.join())} ${mayMove} ${surplusName(job)}`;
-  return state.groups.get(name) ?? state.groups.getOrInsert(name, new Group(name, requirementsOf(job), nodes, mayMove));
+  return (
+    state.groups.get(name) ??
+    state.groups.getOrInsert(name, new RequirementGroup(name, requirementsOf(job), nodes, mayMove))
+  );
 }
 
 export function requirementsOf({ call: { options } }: Job): Requirements {

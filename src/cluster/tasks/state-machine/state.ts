@@ -70,12 +70,12 @@ export interface Task {
   readonly wasReady: boolean;
   /** See `Grant`. It doubles each time it expires, so the task eventually waits longer than any local one runs. */
   holdMs: number;
-  group: Group | undefined;
+  group: RequirementGroup | undefined;
   dialog: Dialog | undefined;
 }
 
 /** The tasks that have the same requirements and may run on the same nodes. */
-export class Group {
+export class RequirementGroup {
   readonly jobs = new JobQueue(() => true);
   /** The open offers by ID. */
   readonly offers = new Map<number, { readonly stream: string; readonly offer: Offer; readonly since: number }>();
@@ -162,11 +162,11 @@ export class State {
   /** The tasks that are being located, by client. */
   readonly locating = new Sequencer<number, Task>();
   readonly parked = new Set<Task>();
-  readonly groups = new Map<string, Group>();
+  readonly groups = new Map<string, RequirementGroup>();
   /** Answered at the next dispatch, when the results that came with them have made their dependents ready. */
   readonly receivedBids: { readonly dialog: Dialog; readonly bid: MessageOf<"claim"> }[] = [];
   /** By `surplusName`. These groups hold no tasks, but represent jobs that wait for a busy node and could move. */
-  readonly surpluses = new Map<string, Group>();
+  readonly surpluses = new Map<string, RequirementGroup>();
   /** The earliest time at which the surplus is examined again. */
   surplusAt = 0;
   /** Why nodes have refused a version of a module, by `codeOf` and node. */
@@ -240,7 +240,7 @@ export class State {
    *
    * @throws Error if the table of transitions forbids the change, which is a bug in the state machine
    */
-  transition(task: Task, to: TaskState, place?: Group | Dialog, isFirst = false): void {
+  transition(task: Task, to: TaskState, place?: RequirementGroup | Dialog, isFirst = false): void {
     const { job, state: from } = task;
     if (!(TRANSITIONS[from] as readonly TaskState[]).includes(to))
       throw new Error(`The task queue cannot move task "${job.call.task}" from ${from} to ${to}. Please report this.`);
@@ -252,7 +252,7 @@ export class State {
     task.dialog?.granted.delete(job.number);
     task.state = to;
     task.since = this.now;
-    task.group = place instanceof Group ? place : undefined;
+    task.group = place instanceof RequirementGroup ? place : undefined;
     task.dialog = place instanceof Dialog ? place : undefined;
     job.node = task.dialog?.node;
     task.group?.jobs.add(job, isFirst);

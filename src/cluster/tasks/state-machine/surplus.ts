@@ -5,7 +5,7 @@ import { OFFER_POLL_MS } from "../../timeouts.ts";
 import { MAX_OFFERS, retract, updateWindow } from "./offers.ts";
 import { freeRoom } from "./room.ts";
 import { canRunHere, canTake, fits, giveToScheduler, isAvailable, isMovable, requirementsOf } from "./routing.ts";
-import { Group, PLAIN_SURPLUS, type State, surplusName } from "./state.ts";
+import { PLAIN_SURPLUS, RequirementGroup, type State, surplusName } from "./state.ts";
 
 /** Maximum jobs scanned per queue for ones that can move to another node. */
 const MAX_SCANNED_JOBS = 1024;
@@ -26,7 +26,7 @@ const TRANSFER_BYTES_PER_MS = 100_000;
 interface Backlog {
   readonly sample: Job;
   /** The groups that wait for other nodes, because those have the arguments. */
-  readonly groups: Group[];
+  readonly groups: RequirementGroup[];
   /** Iterators over the matching jobs in the local scheduler's queues. */
   readonly queues: (() => IteratorObject<Job>)[];
 }
@@ -52,7 +52,10 @@ export function updateSurplus(state: State): void {
   backlogs.values().some(backlog => takeBack(state, backlog));
   let offered = 0;
   for (const [name, backlog] of backlogs) {
-    const group = surpluses.getOrInsertComputed(name, () => new Group(name, requirementsOf(backlog.sample), [], false));
+    const group = surpluses.getOrInsertComputed(
+      name,
+      () => new RequirementGroup(name, requirementsOf(backlog.sample), [], false),
+    );
     group.busySince = backlog.queues.length > 0 ? Math.min(group.busySince, now) : Number.POSITIVE_INFINITY;
     group.isStuck = backlog.queues.length > 0 && state.scheduler.isCrowdedOut(group.requirements);
     offer(state, group, offered < MAX_OFFERED_GROUPS ? jobsOf(state, group, backlog) : Iterator.from([]));
@@ -61,7 +64,7 @@ export function updateSurplus(state: State): void {
 }
 
 /** The jobs behind one entry of `State.surpluses`: they wait for a busy node, and could run elsewhere. */
-export function surplusJobs(state: State, group: Group): IteratorObject<Job> | undefined {
+export function surplusJobs(state: State, group: RequirementGroup): IteratorObject<Job> | undefined {
   const backlog = backlogsOf(state).get(group.name);
   return backlog && jobsOf(state, group, backlog);
 }
@@ -84,7 +87,7 @@ function backlogsOf(state: State): Map<string, Backlog> {
   return backlogs;
 }
 
-function* jobsOf(state: State, { name, busySince }: Group, backlog: Backlog): Generator<Job> {
+function* jobsOf(state: State, { name, busySince }: RequirementGroup, backlog: Backlog): Generator<Job> {
   yield* preferringOthers(state, backlog);
   const { workers } = state.scheduler;
   // Forwarding a short task takes longer than running it. Only plain tasks queue up in workers.
@@ -126,7 +129,7 @@ function takeBack(state: State, backlog: Backlog): boolean {
 }
 
 // Offers the group to each node that can take at least one of the waiting jobs, even if it cannot take the first.
-function offer(state: State, group: Group, waiting: IteratorObject<Job>): void {
+function offer(state: State, group: RequirementGroup, waiting: IteratorObject<Job>): void {
   const members = [...state.members.values()].filter(one => isAvailable(state, one) && fits(one, group.requirements));
   const unserved = new Set(members);
   const jobs: Job[] = [];
@@ -142,7 +145,7 @@ function offer(state: State, group: Group, waiting: IteratorObject<Job>): void {
   updateWindow(state, group, jobs.length, jobs[0]);
 }
 
-function remove(state: State, group: Group): void {
+function remove(state: State, group: RequirementGroup): void {
   for (const id of group.offers.keys()) retract(state, group, id);
   state.surpluses.delete(group.name);
 }
