@@ -286,6 +286,12 @@ export class Pool extends PoolClient implements AsyncDisposable {
     if (!this.#isClosed) this.#host.cancel(this.store, result);
   }
 
+  /** @internal See `Canceller`. */
+  hasCall(result: ObjectRef): boolean {
+    const { scheduler, actorRegistry } = this.#host;
+    return scheduler.producerOf(result) !== undefined || actorRegistry.targets.some(({ queue }) => queue.find(result));
+  }
+
   /**
    * Returns the current counts of tasks and actor calls.
    *

@@ -53,6 +53,22 @@ const large = new Uint8Array(3_000_000);
 const WAITS: [string, new (...args: never[]) => Error, (pool: AnyPool) => Promise<unknown>, number?][] = [
   ["a get of a list with packed calls", TaskError, pool => pool.get(batch(1500))],
   ["a get that times out", TimedOutError, pool => pool.get([hanging(), hanging()], { timeout: 1 })],
+  [
+    "a get of refs that are disposed of before the pool",
+    TaskError,
+    async pool => {
+      using refs = new DisposableStack();
+      await pool.get(batch().map(ref => refs.use(ref)));
+    },
+  ],
+  [
+    "a get of a disposed ref of an actor's call",
+    TimedOutError,
+    async pool => {
+      using ref = (await Clerks.create()).call.waitForAbort();
+      await pool.get(ref, { timeout: 1 });
+    },
+  ],
   ["a get of the store", TaskError, pool => pool.store.get(batch())],
   ["an aborted wait", AbortedError, pool => pool.store.wait([hanging()], { signal: AbortSignal.timeout(1) })],
   ["one of many gets", TaskError, pool => Promise.all(batch().map(ref => pool.get(ref)))],
@@ -115,6 +131,15 @@ describe.each(POOLS)("%s", (_, open) => {
       await Promise.all([pool.get([bad, last]), pool.store.get([good]).then(() => pool.run(add, 1, 2))]);
     });
     expect(error).toBeInstanceOf(TaskError);
+  }, 60_000);
+
+  test("a signal cancels a call whose result was released, and whose slot has been reused", async () => {
+    await using pool = await open();
+    const controller = new AbortController();
+    failsOrHangs.with({ signal: controller.signal }).submit(4)[Symbol.dispose]();
+    const later = upTo(20).map(i => add.submit(i, 0));
+    controller.abort();
+    expect(await pool.get(later)).toEqual(upTo(20));
   }, 60_000);
 
   test("rejects the calls that fail together in one turn, so that they can be awaited in any order", async () => {

@@ -50,6 +50,15 @@ onEachPool(pool => {
     30_000,
   );
 
+  test("getOrCreate passes its arguments as they were at the call", async () => {
+    const held = { ref: pool().store.put(1) };
+    const options = { name: "unchanged", args: [held] as [typeof held] };
+    const created = Holder.getOrCreate(options);
+    held.ref = pool().store.put(2);
+    options.args = [{ ref: pool().store.put(3) }];
+    expect(await heldBy(created)).toBe(1);
+  }, 30_000);
+
   test("asCompleted releases a disposed ref once its loop has moved on", async () => {
     const { store } = pool();
     const refs = [store.put(1), store.put(2), store.put(3)];

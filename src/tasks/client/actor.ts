@@ -1,14 +1,16 @@
 import { basename } from "node:path";
 import { checkInteger, checkOptions, checkString, isCallback, showValue, wrongType } from "../../base/arguments.ts";
 import { backoffDelay } from "../../base/async/backoff.ts";
+import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { warnOnce } from "../../base/warnings.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
+import { EncodedCopy } from "../../object/encoded.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { hotReloads, keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
 import { now, sleep } from "../../runtime/time/clock.ts";
-import { holdArguments } from "../protocol/arguments.ts";
+import { valuesOf } from "../../store/access.ts";
 import {
   bundledMetaAdvice,
   Definitions,
@@ -244,13 +246,15 @@ export class Actor<C extends ActorType> {
     checkArgs(options);
     const pool = poolOf(options);
     const { name } = options;
-    using _ = holdArguments(pool.store, options.args ?? []);
+    // The caller may change or release its arguments during the lookup. An encoding error matters only for creating.
+    const own: ActorOptions = { ...options, args: [...(options.args ?? [])] };
+    using copy = attempt(() => valuesOf(pool.store).codec.encoder.encodeCopy(own.args));
     let deadline: number | undefined;
-    for (let attempt = 0; ; attempt++) {
+    for (let round = 0; ; round++) {
       const found = await pool.ask("findActor", name);
       if (found === undefined) {
         try {
-          return await this.#create(pool, options);
+          return await this.#create(pool, own, copy && new EncodedCopy(copy));
         } catch (error) {
           // Another caller won. Its actor cannot be found until it starts, and holds the name until it has stopped.
           deadline ??= now() + ACTOR_NAME_TIMEOUT_MS;
@@ -265,7 +269,7 @@ export class Actor<C extends ActorType> {
         const what = `the name ${JSON.stringify(name)} belongs to an actor of class "${type}", not "${this.name}"`;
         throw new ActorNameTakenError(what, { store: pool.store.name }, "use another name");
       }
-      await sleep(backoffDelay(ACTOR_LOOKUP_BACKOFF_MS, attempt));
+      await sleep(backoffDelay(ACTOR_LOOKUP_BACKOFF_MS, round));
     }
   }
 
@@ -288,13 +292,14 @@ export class Actor<C extends ActorType> {
     throw new ActorNotFoundError(`no actor is named ${JSON.stringify(name)}`, { store: pool.store.name }, advice);
   }
 
-  async #create(pool: PoolClient, options: ActorOptions): Promise<ActorProxy<InstanceType<C>>> {
+  async #create(pool: PoolClient, options: ActorOptions, copy?: EncodedCopy): Promise<ActorProxy<InstanceType<C>>> {
     const { pool: _, args = [], cpus, resources, near, ...rules } = options;
     // JSON has no Infinity.
     if (rules.restarts === Infinity) rules.restarts = Number.MAX_SAFE_INTEGER;
     const placement = placementOf(options);
     const version = rules.name !== undefined && hotReloads() !== undefined && versions().versionOf(this.module);
-    const created = await pool.createActor({ module: this.module, type: this.identity.key, args, rules, placement });
+    const { module, identity } = this;
+    const created = await pool.createActor({ module, type: identity.key, args: copy ?? args, rules, placement });
     if (version) startedVersions.set(created.number, version);
     return this.#proxyOf(pool, created);
   }

@@ -1,7 +1,8 @@
 import { type ObjectRef, refAt } from "../../object/ref.ts";
 import { startTimeout } from "../../runtime/time/clock.ts";
-import { type GatedStore, pendingOf } from "../../store/access.ts";
+import type { GatedStore } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
+import { isPending, isStored } from "../protocol/arguments.ts";
 import { type RefWords, wordsOf } from "../protocol/messages.ts";
 import { ABORT_GRACE_MS } from "../timeouts.ts";
 
@@ -13,6 +14,8 @@ export class PendingResults {
   #results: RefWords[] = [];
   #limit = MIN_PRUNE_LENGTH;
 
+  constructor(readonly pool?: Canceller) {}
+
   add(store: Store, result: ObjectRef): void {
     if (this.#results.push(wordsOf(result)) >= this.#limit)
       this.#limit = Math.max(MIN_PRUNE_LENGTH, 2 * this.prune(store).length);
@@ -20,18 +23,21 @@ export class PendingResults {
 
   /** Forgets the finished calls, and returns the results of the others. */
   prune(store: GatedStore): readonly RefWords[] {
-    this.#results = stillPending(store, this.#results);
+    this.#results = stillPending(store, this.#results, this.pool);
     return this.#results;
   }
 }
 
-function stillPending(store: GatedStore, results: readonly RefWords[]): RefWords[] {
-  return store.closed ? [] : results.filter(words => pendingOf(store).isPending(refAt(words)));
+function stillPending(store: GatedStore, results: readonly RefWords[], pool: Canceller | undefined): RefWords[] {
+  const isUnfinished = (ref: ObjectRef) => isPending(store, ref) || (pool?.hasCall?.(ref) && !isStored(store, ref));
+  return store.closed ? [] : results.filter(words => isUnfinished(refAt(words)));
 }
 
 export interface Canceller {
   readonly store: Store;
   cancel(result: ObjectRef): void;
+  /** Whether the host has this call. One in this process shares its caller's ref, so a call can outlive its result. */
+  hasCall?(result: ObjectRef): boolean;
 }
 
 /** Cancels tasks when their signal aborts. Uses one listener per signal, which may be shared by millions of tasks. */
@@ -53,7 +59,7 @@ export class Signals {
   }
 
   #listen(signal: AbortSignal): PendingResults {
-    const watched = new PendingResults();
+    const watched = new PendingResults(this.#pool);
     this.#watched.set(signal, watched);
     signal.addEventListener("abort", () => this.cancel(watched.prune(this.#pool.store)), { once: true });
     return watched;
@@ -62,7 +68,7 @@ export class Signals {
   /** Cancels tasks as an aborted signal does. */
   cancel(results: readonly RefWords[]): void {
     const cancel = () => {
-      for (const words of stillPending(this.#pool.store, results)) this.#pool.cancel(refAt(words));
+      for (const words of stillPending(this.#pool.store, results, this.#pool)) this.#pool.cancel(refAt(words));
     };
     cancel();
     // Cancel again after a grace period. Cancelling a task twice kills its worker if the task is still running.

@@ -1,3 +1,4 @@
+import type { EncodedCopy } from "../../object/encoded.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { ActorPlan, ActorRules, ActorStatus, JobOptions, NamedTask, Units } from "./messages.ts";
 
@@ -106,7 +107,7 @@ export type ActorPlacement = Pick<TaskCall, "options" | "needs" | "near">;
 export interface NewActor {
   readonly module: string;
   readonly type: string;
-  readonly args: readonly unknown[];
+  readonly args: readonly unknown[] | EncodedCopy;
   readonly rules: ActorRules;
   readonly placement: ActorPlacement | undefined;
 }

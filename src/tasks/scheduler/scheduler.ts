@@ -1,7 +1,7 @@
 import { timeouts } from "../../base/timeouts.ts";
 import { warn, warnOnce } from "../../base/warnings.ts";
 import { BareRef } from "../../object/bare-ref.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { idText, type ObjectRef } from "../../object/ref.ts";
 import {
   coalesced,
   MAX_TIMER_MS,
@@ -81,6 +81,8 @@ export class Scheduler {
   #planner: Planner | undefined;
   /** The unfinished jobs by the slots of their results in the object table. */
   readonly #bySlot = new Map<number, Job>();
+  /** By the ID of their first result, the jobs whose caller has released a result, and whose slot another job has. */
+  readonly #displaced = new Map<string, Job>();
   /** For each job, the callbacks of those waiting in `ended`. */
   readonly #awaited = new Map<Job, (() => void)[]>();
   /** See `awaitLone`. */
@@ -327,7 +329,11 @@ export class Scheduler {
   }
 
   readonly #index = (job: Job): void => {
-    for (const { slot } of job.call.results) this.#bySlot.set(slot, job);
+    for (const { slot } of job.call.results) {
+      const old = this.#bySlot.get(slot);
+      if (old !== undefined && old !== job) this.#displaced.set(idText(old.call.results[0]!), old);
+      this.#bySlot.set(slot, job);
+    }
   };
 
   // Restores the packed job with this result, if there is one.
@@ -358,7 +364,8 @@ export class Scheduler {
   /** The unfinished job with this result, whose ref must have its slot in this store. */
   producerOf(result: ObjectRef): Job | undefined {
     const job = this.#bySlot.get(result.slot);
-    return job?.call.results.some(ref => ref.equals(result)) ? job : undefined;
+    if (job?.call.results.some(ref => ref.equals(result))) return job;
+    return this.#displaced.size === 0 ? undefined : this.#displaced.get(idText(result));
   }
 
   #jobOf(store: Store, result: ObjectRef): Job | undefined {
@@ -560,6 +567,8 @@ export class Scheduler {
   #settle({ job, from, cause, worker }: Extract<Effect, { type: "settle" }>): void {
     const { task, results } = job.call;
     for (const { slot } of results) if (this.#bySlot.get(slot) === job) this.#bySlot.delete(slot);
+    if (this.#displaced.size > 0 && this.#displaced.get(idText(results[0]!)) === job)
+      this.#displaced.delete(idText(results[0]!));
     const mayBeLeft = (cause === "request" || cause === "closed") && job.cancelledBy === undefined;
     const isLeft = mayBeLeft && this.#events.isLeftToOwner(job);
     job.hasLeftResults = isLeft;
