@@ -80,6 +80,14 @@ export const failsOrHangs = task(import.meta, "failsOrHangs", async (i: number, 
   if (i > 3) await untilAborted();
 });
 
+/** Fails through subtasks `depth` levels below it. Nothing waits for the note that each level leaves in `log`. */
+export const fansOut = task(import.meta, "fansOut", async (depth: number, log?: string): Promise<void> => {
+  if (log !== undefined) noteLater.submit(log, 100);
+  await Promise.all([depth > 1 ? fansOut.run(depth - 1, log) : failing.run(), idles.run(), idles.run()]);
+});
+
+const idles = task(import.meta, "idles", untilAborted, { cpus: 0 });
+
 /** Returns the name of the error that leaves the block of an actor. */
 export const supervise = task(import.meta, "supervise", async (): Promise<string | undefined> => {
   try {
@@ -94,6 +102,9 @@ export const supervise = task(import.meta, "supervise", async (): Promise<string
 class Clerk {
   fail(): void {
     fail();
+  }
+  async fanOut(): Promise<void> {
+    await Promise.all([failing.run(), idles.run()]);
   }
   waitForAbort(): Promise<void> {
     return untilAborted();

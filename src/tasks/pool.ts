@@ -8,8 +8,9 @@ import { parseSize, type Size } from "../base/units/size.ts";
 import { beforeCollecting } from "../gc/thread.ts";
 import { checkShared, isInProcess } from "../native/backend.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { ignore } from "../rpc/dispatch.ts";
 import { findEmptyContext } from "../runtime/context/empty-context.ts";
-import { attachmentOf } from "../store/access.ts";
+import { attachmentOf, gateOf } from "../store/access.ts";
 import { directoryOf } from "../store/admin/directory.ts";
 import { type OpenOptions, STORE_OPTION_NAMES, storeOptionsOf } from "../store/options.ts";
 import { Store } from "../store/store.ts";
@@ -28,7 +29,7 @@ import { type Child, checkCanSpawn, POOL_DEFAULTS } from "./process/child.ts";
 import { spawnAhead } from "./process/spawn-ahead.ts";
 import { checkNotWorker, isWorker } from "./process/worker-mark.ts";
 import { putArguments } from "./protocol/arguments.ts";
-import type { ActorAddress, ActorId, Answers, Question, Subject } from "./protocol/messages.ts";
+import type { AbandonRequest, ActorAddress, ActorId, Answers, Question, Subject } from "./protocol/messages.ts";
 import type { MethodCall, NewActor, TaskCall } from "./protocol/task-call.ts";
 import type { TraceEvent } from "./protocol/trace.ts";
 import { stopReplay } from "./worker/replay.ts";
@@ -284,6 +285,11 @@ export class Pool extends PoolClient implements AsyncDisposable {
   /** @internal */
   protected cancelSent(result: ObjectRef): void {
     if (!this.#isClosed) this.#host.cancel(this.store, result);
+  }
+
+  /** @internal */
+  protected abandon(request: AbandonRequest): void {
+    if (!this.#isClosed) gateOf(this.store).run(store => this.#host.abandon(store, request), ignore);
   }
 
   /** @internal See `Canceller`. */

@@ -9,7 +9,16 @@ import { ServeProcess, TestFolder } from "../../server/serve.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { ownTimeouts, timeoutsEnv } from "../../support/timeouts.ts";
 import { FOREVER_MS, until } from "../../support/until.ts";
-import { Blockers, Clerks, failing, failingStream, failsOrHangs, noteLater, supervise } from "../closing-tasks.ts";
+import {
+  Blockers,
+  Clerks,
+  failing,
+  failingStream,
+  failsOrHangs,
+  fansOut,
+  noteLater,
+  supervise,
+} from "../closing-tasks.ts";
 import { add, gated } from "../defined.ts";
 import { errorOf } from "../pool-kinds.ts";
 
@@ -106,6 +115,8 @@ const WAITS: [string, new (...args: never[]) => Error, (pool: AnyPool) => Promis
     TaskError,
     pool => Array.fromAsync(pool.asCompleted(batch()), ref => pool.get(ref)),
   ],
+  ["a task that waits for subtasks", TaskError, pool => pool.get(fansOut.submit(1))],
+  ["a method that waits for subtasks", TaskError, async () => (await Clerks.create()).fanOut()],
   ["a stream", TaskError, pool => Promise.all([Array.fromAsync(failingStream.submit()), pool.run(failsOrHangs, 4)])],
 ];
 
@@ -147,6 +158,11 @@ describe.each(POOLS)("%s", (_, open) => {
     const result = failing.submit();
     const [first, second] = [pool.get(result), pool.get(result)];
     expect([await errorOf(second), await errorOf(first)]).toEqual([expect.any(TaskError), expect.any(TaskError)]);
+  }, 60_000);
+
+  test("cancels the subtasks that failed tasks were waiting for at any depth, and no others", async () => {
+    const log = newFile();
+    expect([await leave(pool => pool.run(fansOut, 2, log)), notesIn(log)]).toEqual([expect.any(TaskError), 2]);
   }, 60_000);
 
   test("still runs the calls that nothing waits for, and their inputs", async () => {

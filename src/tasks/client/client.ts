@@ -18,6 +18,7 @@ import { withoutFingerprints } from "../protocol/definitions.ts";
 import { TaskQueueFullError, UnfinishedCallsError } from "../protocol/errors.ts";
 import { requestedErrors } from "../protocol/failure.ts";
 import {
+  type AbandonRequest,
   type ActorAddress,
   type ActorId,
   type Answers,
@@ -66,7 +67,7 @@ import {
   unbind,
 } from "./task.ts";
 import { callsOf } from "./unread-failures.ts";
-import { type OwnCall, Waits } from "./waits.ts";
+import { type OwnCall, Waits, wordsOfCalls } from "./waits.ts";
 
 /** What the host needs to know about a call's arguments. */
 interface Inputs extends Pick<TaskCall, "consumes"> {
@@ -172,7 +173,13 @@ export abstract class PoolClient implements TaskPool {
   get waits(): Waits {
     const context = currentContext();
     if (context === undefined) return this.#applicationWaits;
-    return this.#taskWaits.getOrInsertComputed(context, () => new Waits());
+    return this.#taskWaits.getOrInsertComputed(context, () => {
+      const waits = new Waits();
+      context.onThrow ??= result => {
+        if (waits.hasFailed) this.abandon({ abandoned: wordsOfCalls(waits.abandoned()), by: wordsOf(result) });
+      };
+      return waits;
+    });
   }
 
   /** @internal Begins every call. @throws InvalidArgumentError if the pool is closing */
@@ -185,14 +192,18 @@ export abstract class PoolClient implements TaskPool {
   protected abandonment(actor?: string): (() => void) | undefined {
     const { waits } = this;
     if (!waits.hasFailed) return undefined;
+    const hasFailed = (call: OwnCall) => !call.isPending && !call.hasSucceeded;
+    const failed = actor === undefined ? wordsOfCalls(waits.abandoned().filter(hasFailed)) : [];
     return () => {
+      // Repeated, because an error is in the store before the host has read what its task abandoned.
+      if (failed.length > 0) this.abandon({ cancelAbandoned: failed });
       const calls = waits.takeAbandoned(actor);
       if (calls.length === 0) return;
       for (const call of calls) call.abort?.();
       // A deferred call whose caller has a promise may have no results yet.
       const results = new Set(calls.map(call => call.results));
       this.sender.fail(call => (results.has(call.results) ? cancelled(call.name) : undefined));
-      this.#signals.cancel(calls.flatMap(call => call.results.slice(0, 1).map(wordsOf)));
+      this.#signals.cancel(wordsOfCalls(calls));
     };
   }
 
@@ -464,6 +475,9 @@ export abstract class PoolClient implements TaskPool {
 
   /** @internal */
   protected abstract cancelSent(result: ObjectRef): void;
+
+  /** @internal */
+  protected abstract abandon(request: AbandonRequest): void;
 
   /**
    * Waits for and returns a task's result, or any other object in the store. Given an array of refs, returns an array

@@ -8,6 +8,7 @@ import { isRef, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { nextTurn } from "../../runtime/time/clock.ts";
 import { gateOf, storeOfRef } from "../../store/access.ts";
 import { errorIn, isPending, isStored } from "../protocol/arguments.ts";
+import { type RefWords, wordsOf } from "../protocol/messages.ts";
 import { cancelled } from "./call-sender.ts";
 
 /** Minimum length of the list of consumers before the finished ones are removed from it. */
@@ -162,12 +163,18 @@ export class Waits {
     return begun;
   }
 
-  /**
-   * Returns the calls that disposal cancels, newest first, and each only once. They are those of the failed waits and the
-   * unsettled promises, and their inputs, except what is needed by a call that nothing waits for. With `actor`, returns only
-   * the calls of that actor.
-   */
+  /** Returns the `abandoned` calls that disposal cancels, each only once. With `actor`, only the calls of that actor. */
   takeAbandoned(actor?: string): OwnCall[] {
+    const calls = this.abandoned().filter(call => !call.isCancelled && (actor === undefined || call.actor === actor));
+    for (const call of calls) call.isCancelled = true;
+    return calls;
+  }
+
+  /**
+   * Returns the calls of the failed waits and the unsettled promises, and their inputs, newest first, except what is needed
+   * by a call that nothing waits for.
+   */
+  abandoned(): OwnCall[] {
     const abandoned = new Set([...this.#failed, ...[...this.#promised].flat()]);
     const needed = new Set<OwnCall>();
     for (const call of this.#consumers.toReversed()) {
@@ -175,14 +182,15 @@ export class Waits {
       if (isAbandoned ? call.hasSucceeded : !call.isPending || call.isDoomed) continue;
       for (const input of call.inputs) (isAbandoned ? abandoned : needed).add(input);
     }
-    const calls = [...abandoned].filter(
-      call =>
-        call.waits === this && !call.isCancelled && !needed.has(call) && (actor === undefined || call.actor === actor),
-    );
-    for (const call of calls) call.isCancelled = true;
+    const calls = [...abandoned].filter(call => call.waits === this && !needed.has(call));
     // Cancelling the oldest first would free its worker to start the next.
     return calls.sort((a, b) => b.sequence - a.sequence);
   }
+}
+
+/** The first result of each call that has one. */
+export function wordsOfCalls(calls: readonly OwnCall[]): RefWords[] {
+  return calls.flatMap(call => call.results.slice(0, 1).map(wordsOf));
 }
 
 /** Undefined if the result is pending or gone, or the store's lock is stuck. */

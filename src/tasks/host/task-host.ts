@@ -20,6 +20,7 @@ import type { OutputListener } from "../process/output-relay.ts";
 import { hasYielded, isPending, isStored } from "../protocol/arguments.ts";
 import { Failure, failureOf, rejectResults, requestFailure } from "../protocol/failure.ts";
 import type {
+  AbandonRequest,
   ActorAddress,
   ActorId,
   ActorRequest,
@@ -40,6 +41,7 @@ import { Scheduler, type SchedulerOptions } from "../scheduler/scheduler.ts";
 import { isCancelled } from "../state-machine/cancel.ts";
 import { isAssigned, isOnWorker, type Job } from "../state-machine/job.ts";
 import { fulfilWhenFits } from "../worker/fulfil.ts";
+import { AbandonedCalls } from "./abandoned-calls.ts";
 import { GroupHost } from "./actor-group.ts";
 import type { ActorHost, ActorServices } from "./actor-host.ts";
 import type { ActorProcesses } from "./actor-process.ts";
@@ -145,6 +147,7 @@ export class TaskHost {
   readonly #store: GatedStore;
   readonly #gate: LockGate<Store>;
   readonly #served: ServedCode | undefined;
+  readonly #abandoned = new AbandonedCalls();
   readonly scheduler: Scheduler;
   /** Undefined outside a cluster. */
   placement: Placement | undefined;
@@ -379,6 +382,11 @@ export class TaskHost {
       this.placement?.actorCalls.cancel(result);
   }
 
+  abandon(store: Store, request: AbandonRequest): void {
+    if ("by" in request) this.#abandoned.add(store, request.by, request.abandoned);
+    else for (const result of this.#abandoned.take(store, request.cancelAbandoned)) this.cancel(store, result);
+  }
+
   /** See `Actors.create`. */
   async createActor(...request: Parameters<Actors["create"]>): Promise<ActorId> {
     return this.#withNode(await this.actorRegistry.create(...request));
@@ -464,6 +472,8 @@ export class TaskHost {
       this.clients.watch();
     },
     cancel: ({ cancel }, store) => this.cancel(store, refAt(cancel)),
+    abandoned: (request, store) => this.abandon(store, request),
+    cancelAbandoned: (request, store) => this.abandon(store, request),
     gate: ({ gate, goesOn }, store) => this.#resumeStream(store, gate, goesOn),
     callActor: ({ callActor: sent }, store, { client, owner, actor }) => {
       const { method, actor: address } = sent;

@@ -1,4 +1,4 @@
-import type { ObjectRef } from "../../object/ref.ts";
+import { holdRefs, type ObjectRef } from "../../object/ref.ts";
 import { pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { PoolClient } from "../client/client.ts";
@@ -6,6 +6,7 @@ import { currentContext, currentJob } from "../client/context.ts";
 import { definedTasks } from "../client/task.ts";
 import { putArguments } from "../protocol/arguments.ts";
 import {
+  type AbandonRequest,
   type ActorAddress,
   type ActorId,
   type Answers,
@@ -80,6 +81,12 @@ export class LinkedPool extends PoolClient {
   }
 
   /** @internal */
+  protected abandon(request: AbandonRequest): void {
+    this.flush();
+    this.#send(request);
+  }
+
+  /** @internal */
   override resumeStream(checkpoint: ObjectRef, goesOn: boolean): void {
     if (this.isNode) this.#send({ gate: String(checkpoint), goesOn });
     else super.resumeStream(checkpoint, goesOn);
@@ -119,7 +126,7 @@ export class LinkedPool extends PoolClient {
 
   /** @internal */
   onTaken({ taken, otherWorkers }: HostEvents["taken"]): void {
-    this.#unacknowledged.splice(0, taken);
+    for (const { hold } of this.#unacknowledged.splice(0, taken)) hold?.[Symbol.dispose]();
     this.otherWorkers = otherWorkers ?? this.otherWorkers;
   }
 
@@ -140,7 +147,9 @@ export class LinkedPool extends PoolClient {
       ...(parent !== undefined && { parent }),
       ...(actorCall !== undefined && { actorCall }),
     };
-    this.request({ call, results, inputs: near === undefined ? [args] : [args, near] });
+    // A signal cancels only calls with a pending result, so that must exist until the host retains it.
+    const hold = named.options.hasSignal ? holdRefs(results) : undefined;
+    this.request({ call, results, inputs: near === undefined ? [args] : [args, near], hold });
   }
 
   // Sends the message that `build` returns, and returns the reply. `inputs` are retained until then.

@@ -10,6 +10,8 @@ interface RequestRefs {
   readonly results: readonly ObjectRef[];
   /** What else must stay in the store until the host retains it, beginning with the argument list. */
   readonly inputs: readonly ObjectRef[];
+  /** Defers the disposal of the results until the host has taken the request. */
+  readonly hold?: Disposable | undefined;
 }
 
 export interface TaskRequest extends RequestRefs {
@@ -41,6 +43,7 @@ export function rejectRequest(request: Request, kind: FailureData["kind"], descr
   const message = describe(request.call === undefined ? "the call" : `task "${task}"`);
   const isRequested = kind === "cancelled";
   rejectResults(storeOf(request), request.results, new Failure({ kind, message, task, pid: 0, isRequested }));
+  request.hold?.[Symbol.dispose]();
 }
 
 /** Requests that wait for a server to come back, in order. They keep the process alive until they expire. */

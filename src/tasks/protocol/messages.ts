@@ -503,6 +503,10 @@ export interface ClientRequests {
     hasNewCode?: boolean | undefined;
   };
   cancel: { cancel: RefWords };
+  /** The call with the result `by` has thrown while it was waiting for these. See `AbandonedCalls`. */
+  abandoned: { abandoned: readonly RefWords[]; by: RefWords };
+  /** Cancels what these failed calls have abandoned. */
+  cancelAbandoned: { cancelAbandoned: readonly RefWords[] };
   /** Resumes or stops a paused generator, which may be on another node. `gate` is the ref of its checkpoint. */
   gate: { gate: string; goesOn: boolean };
   /** Sent only by the host's child processes. `job` is the job that printed the output. */
@@ -512,12 +516,16 @@ export interface ClientRequests {
   ask: { ask: Question; about: unknown; answer: RefWords };
 }
 
+export type AbandonRequest = ClientRequests["abandoned" | "cancelAbandoned"];
+
 const isUnhurried = is.optional(is.oneOf(true));
 
 /** Validates a message that a client has sent to a server. */
 export const isClientRequest = is.tagged<ClientRequests>({
   submit: is.object({ submit: is.array(isSubmit), hasNewCode: is.optional(is.boolean), isUnhurried }),
   cancel: is.object({ cancel: isRefWords }),
+  abandoned: is.object({ abandoned: is.array(isRefWords), by: isRefWords }),
+  cancelAbandoned: is.object({ cancelAbandoned: is.array(isRefWords) }),
   gate: is.object({ gate: is.string, goesOn: is.boolean }),
   printed: is.never,
   callActor: is.object({ callActor: isActorCall, isUnhurried }),

@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { pause } from "../../base/async/race.ts";
+import { attempt } from "../../base/attempt.ts";
 import { EncodeError } from "../../codec/wire/errors.ts";
 import { isImmutable, type Preserved } from "../../object/encoded.ts";
 import { ObjectRef } from "../../object/ref.ts";
@@ -152,8 +153,14 @@ async function callFunction(
     each
       ? runEach(store, found, runnable, { list, shared: stored.shared, errors }, running, deliver)
       : whenReturned(() => run(...values), deliver);
-  const delivery = runInContext(running, context ? () => restoreContext(context, call, errors!) : call);
-  return delivery instanceof Promise ? await delivery : delivery;
+  try {
+    const delivery = runInContext(running, context ? () => restoreContext(context, call, errors!) : call);
+    return delivery instanceof Promise ? await delivery : delivery;
+  } catch (error) {
+    // Reporting must not replace the task's own error.
+    attempt(() => running.onThrow?.(results[0]!));
+    throw error;
+  }
 }
 
 type Chunk = Pick<PendingResults, "errors"> & { readonly list: unknown[]; readonly shared: ArgumentList["shared"] };
