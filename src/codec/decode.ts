@@ -30,11 +30,6 @@ export function decode(bytes: Uint8Array, options?: DecodeOptions): unknown {
     checkArrayLike(options.references, "references");
     return new Decoder(options, true).decode(bytes, options.buffers, options.references);
   }
-  const decoder = cachedDecoder ?? new Decoder();
-  cachedDecoder = null;
-  try {
-    return decoder.decode(bytes);
-  } finally {
-    cachedDecoder = decoder;
-  }
+  cachedDecoder ??= new Decoder();
+  return cachedDecoder.decode(bytes);
 }

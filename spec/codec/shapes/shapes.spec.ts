@@ -3,7 +3,7 @@ import * as msgpack from "@msgpack/msgpack";
 import { Decoder } from "../../../src/codec/decoder.ts";
 import { DecodeError, decode, encode } from "../../../src/codec/index.ts";
 import { MAX_KEYS } from "../../../src/codec/jit/code.ts";
-import { MAX_READER_KEYS, USES_BEFORE_KEY_READER } from "../../../src/codec/jit/shape-code.ts";
+import { MAX_READER_KEYS, USES_BEFORE_KEY_READER } from "../../../src/codec/jit/key-reader.ts";
 import { COMPILED_USES } from "../../../src/codec/shapes/shape-cache.ts";
 import fc from "../../support/fast-check.ts";
 import { scaled } from "../../support/long.ts";

@@ -1,7 +1,14 @@
 import { describe, expect, test } from "bun:test";
 import { DecodeError, Decoder, decode, encode, register, registerSerializer } from "../../../src/codec/index.ts";
-import { MAX_KNOWN_KEYS, USES_BEFORE_KEY_READER } from "../../../src/codec/jit/shape-code.ts";
-import { addShape, MAX_WEIGHT, REFUSALS_PER_SWEEP, SIGHTINGS } from "../../../src/codec/shapes/shape-tree.ts";
+import { MAX_READER_SHAPES, USES_BEFORE_KEY_READER } from "../../../src/codec/jit/key-reader.ts";
+import { MAX_KNOWN_KEYS } from "../../../src/codec/jit/shape-code.ts";
+import {
+  addShape,
+  MAX_WEIGHT,
+  REFUSALS_PER_SWEEP,
+  SIGHTINGS,
+  SIGHTINGS_PER_PERIOD,
+} from "../../../src/codec/shapes/shape-tree.ts";
 import fc from "../../support/fast-check.ts";
 import { scaled } from "../../support/long.ts";
 import { fixedSeed } from "../../support/random.ts";
@@ -105,6 +112,27 @@ describe("the tree of shapes decodes like a plain decoder", () => {
     }
   });
 
+  test("for shapes that share a reader, with any kind of value, and cut off anywhere", () => {
+    const kinds = [5, 300, "text", null, { x: 1 }, { y: 1 }, {}, [1]];
+    const lists = Array.from({ length: MAX_READER_SHAPES + 2 }, (_, i) => ["shared", `b${i >> 1}`, `c${i & 1}`]);
+    const withKinds = (keys: string[], from: number) =>
+      Object.fromEntries(keys.map((key, k) => [key, kinds[(from + k) % kinds.length]]));
+    for (const [i, hot] of lists.entries()) {
+      for (let round = 0; round < 20 && !findShape(hot)?.keyReader; round++) warm(encode(withKinds(hot, i)));
+      for (const keys of lists)
+        for (const from of kinds.keys()) {
+          const bytes = encodeIn(1, withKinds(keys, from));
+          expectSame(decode(bytes), withKinds(keys, from));
+          if (from !== i % kinds.length) continue;
+          for (let end = 0; end < bytes.length; end++)
+            expect(() => new Decoder().decodeFrom(bytes, 0, end, null, null)).toThrow(DecodeError);
+        }
+    }
+    const readers = lists.map(keys => findShape(keys)!.keyReader);
+    expect(readers).not.toContain(null);
+    expect(new Set(readers).size).toBeLessThan(lists.length / 2);
+  });
+
   const seed = fixedSeed(0x7ee);
   test(`for mutants of frequent messages, with seed ${seed}`, () => {
     const inner = { id: 7, "a longer key": "some text", "\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0": 1, é: [1.5, "ab"] };
@@ -162,7 +190,7 @@ describe("a frequent shape", () => {
       Object.assign(Object.create(null), { ofBare: 1 }),
       { ofGraph: shared, again: shared },
     ]) {
-      warm(encode(value), SIGHTINGS * 2);
+      warm(encode(value), 50);
       expect(findShape(Object.keys(value))).not.toBeNull();
     }
   });
@@ -208,6 +236,13 @@ describe("the tree's memory", () => {
   test("does not grow for dictionaries with ever new keys", () => {
     const all = Array.from({ length: 20_000 }, (_, i) => newKeys(1 + (i % 3)));
     for (const keys of all) decode(messageOf(keys));
+    expect(all.filter(keys => findShape(keys) !== null)).toEqual([]);
+  });
+
+  test("does not grow for shapes that recur only after many others", () => {
+    const all = Array.from({ length: SIGHTINGS_PER_PERIOD / 2 }, () => newKeys(1));
+    const messages = all.map(messageOf);
+    for (let round = 0; round < SIGHTINGS * 2; round++) for (const bytes of messages) decode(bytes);
     expect(all.filter(keys => findShape(keys) !== null)).toEqual([]);
   });
 

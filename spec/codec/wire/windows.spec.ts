@@ -43,10 +43,24 @@ test("a string far from the start is refused if it is truncated or not UTF-8", (
 });
 
 test("a character beyond ASCII is noticed at every position of a string", () => {
-  const texts = [9, 15, 16, 17, 100].flatMap(size =>
+  const texts = [2, 3, 4, 5, 8, 9, 12, 13, 15, 16, 17, 21, 100].flatMap(size =>
     Array.from({ length: size - 1 }, (_, at) => `${"a".repeat(at)}é`.padEnd(size - 1, "a")),
   );
-  for (const text of texts) expect(decode(encode([text, "x".repeat(1024)]))).toEqual([text, "x".repeat(1024)]);
+  // The string before it opens a window.
+  const values = texts.flatMap(text => [[text], ["y".repeat(20), text, "x".repeat(1024)]]);
+  for (const value of values) expect(decode(encode(value))).toEqual(value);
+});
+
+test("a cached string is told apart from those that differ in one byte, or in size", () => {
+  for (let size = 1; size <= 17; size++) {
+    const usual = "a".repeat(size);
+    const others = Array.from({ length: size }, (_, at) => `${"a".repeat(at)}b`.padEnd(size, "a"));
+    for (const text of [...others, `${usual}a`, `${usual}\0`]) {
+      const bytes = encode(usual);
+      expect(new Set(Array.from({ length: 20 }, () => decode(bytes)))).toEqual(new Set([usual]));
+      expect(decode(encode(text))).toBe(text);
+    }
+  }
 });
 
 test("short strings are decoded correctly from a window, also if small messages reuse one buffer", () => {

@@ -5,8 +5,8 @@ import type { ReadShape, ReadShapes } from "../shapes/read-shapes.ts";
 import * as tree from "../shapes/shape-tree.ts";
 import { BackReferenceReader } from "../tables/back-reference-reader.ts";
 import { isOrdinaryKeyAt, setProperty } from "../types/property.ts";
-import { STR8 } from "../wire/constants.ts";
-import { cacheText, findText, hashKey, isKeyAt, keySizeAt, mix, wordsOfKey } from "../wire/encoded-keys.ts";
+import { FIXMAP, STR8 } from "../wire/constants.ts";
+import { cachedKey, hashKey, isKeyAt, keySizeAt, mix, wordsOfKey } from "../wire/encoded-keys.ts";
 
 /** A `target` of `followKeys`. */
 export const COMPOSITE = {};
@@ -21,6 +21,9 @@ export abstract class ObjectReader extends BackReferenceReader {
   protected keyHash = 0;
   /** The number of properties that `followKeys` has just read. */
   protected followed = 0;
+
+  /** @internal */
+  abstract readonly recursion: number;
 
   /** @internal */
   abstract read(depth: number): unknown;
@@ -38,6 +41,18 @@ export abstract class ObjectReader extends BackReferenceReader {
     return guess.keyReader === null ? this.resume(guess, new Array(count), 0, 0, depth) : guess.keyReader(this, depth);
   }
 
+  /** @internal For key readers. If the next value is a small object that has a reader, enters it and returns that. */
+  enterObject(depth: number): tree.TreeShape["keyReader"] {
+    const { bytes } = this;
+    const count = bytes[this.p]! - FIXMAP;
+    const p = this.p + 1;
+    const guess = tree.guesses[tree.guessSlot(count, bytes[p]!, bytes[p + 1]!)]!;
+    if (guess.count !== count || count > 15 || guess.keyReader === null || depth >= this.recursion) return null;
+    this.p = p;
+    this.chargeElements(count * 2);
+    return guess.keyReader;
+  }
+
   /** @internal Continues a plain object at its property `from`. The arguments are those of `followKeys`. */
   resume(start: tree.TreeShape, values: unknown[], from: number, firstWord: number, depth: number): object {
     const count = values.length;
@@ -46,7 +61,7 @@ export abstract class ObjectReader extends BackReferenceReader {
     if (followed < count)
       return this.readRest(plainObject(shape.keys, values, followed), shape, followed, count, depth);
     this.shapes?.add(shape.plain);
-    shape.countUse();
+    shape.countUse(values);
     return shape.create(values);
   }
 
@@ -134,7 +149,7 @@ export abstract class ObjectReader extends BackReferenceReader {
     const hash = size === 0 ? 0 : hashKey(view, p, size);
     this.keyHash = hash;
     if (size < 2 || view.getUint8(p) === STR8) return null;
-    const key = findText(view, p + 1, size - 1, hash) ?? cacheText(this.bytes, view, p + 1, size - 1, hash);
+    const key = cachedKey(this.bytes, view, p, size, hash);
     if (key !== null) this.p = p + size;
     return key;
   }

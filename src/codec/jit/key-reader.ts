@@ -1,37 +1,83 @@
-import { FIXSTR } from "../wire/constants.ts";
+import { areSparse } from "../types/property.ts";
 import { encodeKey, wordsOfKey } from "../wire/encoded-keys.ts";
+import { makeCode, quoteKeys } from "./code.ts";
+import type { Reader } from "./shape-code.ts";
+
+/** Until the engine has optimized it, a key reader is slower than the loop that all shapes share. */
+export const USES_BEFORE_KEY_READER = 2048;
+/** A longer key reader takes too long to be optimized, and gains little. */
+export const MAX_READER_KEYS = 32;
+/** Limits on the shapes that share one reader, and on the sum of their keys. */
+export const MAX_READER_SHAPES = 6;
+const MAX_SHARED_KEYS = 48;
+
+/** A shape of the tree, with the kinds of values that one of its objects had. */
+export interface Variant {
+  readonly shape: { readonly keys: readonly string[]; keyReader: Reader | null };
+  readonly kinds: readonly ReturnType<typeof kindOf>[];
+}
+
+function kindOf(value: unknown): "number" | "object" | "other" {
+  if (typeof value === "number") return "number";
+  return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype
+    ? "object"
+    : "other";
+}
 
 /**
- * Returns the source of a `Reader` that checks the keys of a plain object, and reads its values. At any other key, it
- * hands them to `resume`. It uses the variable `shape`, a `TreeShape`.
+ * Gives a shape a `keyReader`, which checks the keys of a plain object and reads its values. At any other key, it hands
+ * them to `resume`. Objects that start alike are told apart fastest by one reader, so it also serves `similar` if they fit.
+ *
+ * @returns the variants that have the newest reader
  */
-export function keyReaderSource(keys: readonly string[], quoted: readonly string[]): string {
-  let w = 0;
-  const properties = keys.map((key, k) => {
-    const encoded = encodeKey(key);
-    const size = encoded.byteLength;
-    const source = `
-      if (p + ${size} >= end || ${mismatch(encoded)}) { k = ${k}; w = ${w}; break other; }
-      if ((v${k} = view.getUint8(p + ${size})) < 128) p += ${size + 1};
-      else if (v${k} >> 5 === ${FIXSTR >> 5}) { d.p = p + ${size + 1}; v${k} = d.trackString(d.readString(v${k} & 31)); p = d.p; }
-      else { d.p = p + ${size}; v${k} = d.read(n); p = d.p; }`;
-    w += wordsOfKey(size);
-    return source;
-  });
-  const values = keys.map((_, k) => `v${k}`);
-  return `(d, n) => {
-    const view = d.dataView(), end = d.end;
-    let p = d.p, k, w, ${values};
-    other: {
-      ${properties.join("")}
-      d.p = p;
-      d.shapes?.add(shape.plain);
-      shape.isUsed = true;
-      return { ${quoted.map((key, k) => `${key}: v${k}`)} };
+export function addKeyReader(shape: Variant["shape"], values: readonly unknown[], similar: Variant[]): Variant[] {
+  const count = shape.keys.length;
+  if (quoteKeys(shape.keys, MAX_READER_KEYS) === null || areSparse(shape.keys)) return similar;
+  const others = similar.filter(other => other.shape.keys.length === count);
+  const fits = others.length < MAX_READER_SHAPES && (others.length + 1) * count <= MAX_SHARED_KEYS;
+  const variants = [...(fits ? others : []), { shape, kinds: values.map(kindOf) }];
+  const nameOf = (variant: Variant) => `s${variants.indexOf(variant)}`;
+
+  /** The code for variants that have the same first `k` keys, which take `w` words. */
+  function branch(group: Variant[], k: number, w: number): string {
+    const name = nameOf(group[0]!);
+    if (k === count) {
+      const properties = quoteKeys(group[0]!.shape.keys)!.map((key, i) => `${key}: v${i}`);
+      return `d.p = p; d.shapes?.add(${name}.plain); ${name}.isUsed = true; return { ${properties} };`;
     }
-    d.p = p;
-    return d.resume(shape, [${values}], k, w, n);
-  }`;
+    const cases = [...Map.groupBy(group, variant => variant.shape.keys[k]!)].map(([key, rest]) => {
+      const encoded = encodeKey(key);
+      const size = encoded.byteLength;
+      return `if (p + ${size} < end && ${matchSource(encoded)}) {
+        ${valueSource(`v${k}`, rest[0]!.kinds[k]!, size)}
+        ${branch(rest, k + 1, w + wordsOfKey(size))}
+      } else `;
+    });
+    return `${cases.join("")}{ s = ${name}; k = ${k}; w = ${w}; }`;
+  }
+
+  const names = shape.keys.map((_, k) => `v${k}`);
+  const reader = makeCode<Reader>(
+    Object.fromEntries(variants.map(variant => [nameOf(variant), variant.shape])),
+    `return (d, n) => {
+      const view = d.dataView(), end = d.end;
+      let p = d.p, r, s, k, w, ${names};
+      ${branch(variants, 0, 0)}
+      d.p = p;
+      return d.resume(s, [${names}], k, w, n);
+    };`,
+  );
+  for (const variant of variants) variant.shape.keyReader = reader;
+  return variants;
+}
+
+/** Returns code that reads the value at `p + size` into the variable `v`, with a shortcut for the expected kind. */
+function valueSource(v: string, kind: Variant["kinds"][number], size: number): string {
+  const reading = (expression: string) => `{ d.p = p + ${size}; ${v} = ${expression}; p = d.p; }`;
+  if (kind === "number")
+    return `if ((${v} = view.getUint8(p + ${size})) < 128) p += ${size + 1}; else ${reading("d.read(n)")}`;
+  // A call site for each nested object is predictable. One for strings gains nothing, and is very slow to optimize.
+  return reading(kind === "object" ? "(r = d.enterObject(n)) === null ? d.read(n) : r(d, n + 1)" : "d.read(n)");
 }
 
 const READS = [
@@ -41,12 +87,12 @@ const READS = [
   ["getUint8", 1],
 ] as const;
 
-/** Returns a condition that the bytes at `p` differ from these. It uses the widest reads, of which the last may overlap. */
-function mismatch(key: DataView, widest = 8): string {
+/** Returns a condition that the bytes at `p` equal these. It uses the widest reads, of which the last may overlap. */
+function matchSource(key: DataView, widest = 8): string {
   const size = key.byteLength;
   const [get, width] = READS.find(([, width]) => width <= Math.min(size, widest))!;
   const offsets = Array.from({ length: Math.ceil(size / width) }, (_, i) => Math.min(i * width, size - width));
   // Equal doubles have the same bytes, except for 0 and -0. UTF-8 is never NaN.
-  if (width === 8 && offsets.some(at => key.getFloat64(at, true) === 0)) return mismatch(key, 4);
-  return offsets.map(at => `view.${get}(p + ${at}, true) !== ${key[get](at, true)}`).join(" || ");
+  if (width === 8 && offsets.some(at => key.getFloat64(at, true) === 0)) return matchSource(key, 4);
+  return offsets.map(at => `view.${get}(p + ${at}, true) === ${key[get](at, true)}`).join(" && ");
 }

@@ -1,7 +1,8 @@
 // The shapes that this thread reads often, as a tree. A decoder compares an object's keys with those of one shape. Where
 // they differ, it continues with the child that forks off at that key. The root has no keys, so every object forks there.
 
-import { MAX_KNOWN_KEYS, ShapeCode, USES_BEFORE_KEY_READER } from "../jit/shape-code.ts";
+import { addKeyReader, USES_BEFORE_KEY_READER, type Variant } from "../jit/key-reader.ts";
+import { MAX_KNOWN_KEYS, type Reader, ShapeCode } from "../jit/shape-code.ts";
 import { MAX_SHAPE_KEY_LENGTH } from "../wire/constants.ts";
 import { encodeKey, hashKey, isKeyAt, keySizeAt, mix, storeKey } from "../wire/encoded-keys.ts";
 import { utf8Length } from "../wire/text.ts";
@@ -14,6 +15,8 @@ export const SIGHTINGS = 4;
 const RETRY_SIGHTINGS = 56;
 /** What a sighting adds to a shape's score. One of another shape in the same slot subtracts 1. */
 const SIGHTING_SCORE = 4;
+/** Scores restart after this many sightings. If shapes recur less often, the tree would hold too few of them to pay. */
+export const SIGHTINGS_PER_PERIOD = 1 << 14;
 /** Limit on the total weight of the shapes. A key weighs about 1, and takes about 200 bytes with its code. */
 export const MAX_WEIGHT = 1 << 16;
 /** A full tree drops its unused shapes after refusing this many, so that the others have time to be used. */
@@ -32,6 +35,8 @@ export class TreeShape extends ShapeCode {
   /** The next shape in its bucket. */
   next: TreeShape | null = null;
   isDropped = false;
+  /** Reads the properties of a plain object that probably has these keys. */
+  keyReader: Reader | null = null;
   readonly depth: number;
   /** The number of keys, which spares lookups a cache miss. */
   readonly count: number = this.keys.length;
@@ -57,12 +62,12 @@ export class TreeShape extends ShapeCode {
   }
 
   /** Counts a plain object that was read without `keyReader`. */
-  countUse(): void {
+  countUse(values: readonly unknown[]): void {
     if ((++this.followed & (USES_PER_GUESS - 1)) !== 0 || this.isDropped) return;
     guesses[this.slot] = this;
     if (this.followed < USES_BEFORE_KEY_READER) return;
     this.followed = 0;
-    this.compileKeyReader();
+    if (this.keyReader === null) variants[this.slot] = addKeyReader(this, values, variants[this.slot]!);
   }
 }
 
@@ -72,9 +77,12 @@ export const ROOT = new TreeShape([], Int32Array.of(1, -1), 0, null, -1, 0);
 const buckets: (TreeShape | null)[] = new Array(1 << SLOT_BITS).fill(null);
 /** The shape with which to start an object, by `guessSlot`. It is only a shortcut from the root. */
 export const guesses: TreeShape[] = new Array(1 << GUESS_BITS).fill(ROOT);
+/** The shapes that have the newest key reader of each guess slot. */
+const variants: Variant[][] = new Array(1 << GUESS_BITS).fill([]);
 let shapes: TreeShape[] = [];
 let weight = 0;
 let refusals = 0;
+let sightings = 0;
 
 /** The hashes of shapes that are not in the tree, each followed by its score. */
 const candidates = new Int32Array(2 << SLOT_BITS);
@@ -124,6 +132,8 @@ export function findFork(
 
 /** Counts an object whose shape is not in the tree, by a hash of all its keys. Returns whether to add the shape. */
 export function isFrequent(hash: number): boolean {
+  sightings = (sightings + 1) % SIGHTINGS_PER_PERIOD;
+  if (sightings === 0) candidates.fill(0);
   const at = 2 * slotOf(hash);
   if (candidates[at] !== hash) {
     if (--candidates[at + 1]! > 0) return false;
@@ -185,12 +195,15 @@ function sweep(): void {
   shapes = [];
   weight = refusals = 0;
   buckets.fill(null);
+  variants.fill([]);
   for (const shape of old) {
     // A decoder may still be following a dropped shape, which stays correct.
     shape.isDropped = !shape.isUsed;
     shape.isUsed = false;
     shape.next = null;
-    if (!shape.isDropped) link(shape);
+    // A reader retains its variants, which must not retain older readers in turn.
+    if (shape.isDropped) shape.keyReader = null;
+    else link(shape);
   }
   for (const [slot, guess] of guesses.entries()) if (guess.isDropped) guesses[slot] = ROOT;
 }

@@ -57,7 +57,8 @@ export function defineOwn(object: object, key: string, value: unknown): void {
 
 /** Whether the encoded key at `p` needs no `setProperty`. Reading a character of the decoded key would flatten it. */
 export function isOrdinaryKeyAt(bytes: Uint8Array, p: number): boolean {
-  return bytes[p]! < NIL && bytes[p + 1]! > 0x39 && bytes[p + 1] !== 0x5f && !isPrototypeFrozen;
+  const unit = bytes[p + 1]!;
+  return bytes[p]! < NIL && (unit < 0x31 || unit > 0x39) && unit !== 0x5f && !isPrototypeFrozen;
 }
 
 /** Whether a key is an integer for which JavaScriptCore would allocate many empty array slots below it. */

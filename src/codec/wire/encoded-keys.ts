@@ -57,28 +57,22 @@ export function isKeyAt(words: Int32Array, w: number, view: DataView, p: number,
   return true;
 }
 
-/** Longer strings are not cached. */
-export const MAX_CACHED_BYTES = 32;
 const SLOT_BITS = 12;
-const SLOT_WORDS = wordsOfKey(MAX_CACHED_BYTES);
+/** Enough for any fixstr. */
+const SLOT_WORDS = wordsOfKey(32);
 
-/** A direct-mapped cache of strings, mainly for the keys of unknown shapes, which the engine then interns only once. */
-const recentTexts: string[] = new Array(1 << SLOT_BITS).fill("");
+/** A direct-mapped cache for the keys of unknown shapes, which the engine then interns only once. */
+const recentKeys: string[] = new Array(1 << SLOT_BITS).fill("");
 const recentWords = new Int32Array(SLOT_WORDS << SLOT_BITS);
 
-/** Returns the cached string for `size` > 0 bytes of UTF-8, or null. `hash` may be any function of those bytes. */
-export function findText(view: DataView, p: number, size: number, hash: number): string | null {
+/** Returns the text of the fixstr at `p`, given its `hashKey`. Null if it is not valid UTF-8. */
+export function cachedKey(bytes: Uint8Array, view: DataView, p: number, size: number, hash: number): string | null {
   const slot = hash >>> (32 - SLOT_BITS);
   const w = slot * SLOT_WORDS;
-  return recentWords[w] === size && isKeyAt(recentWords, w, view, p, p + size) ? recentTexts[slot]! : null;
-}
-
-/** Decodes a string that `findText` has not found, and caches it. Returns null if it is not valid UTF-8. */
-export function cacheText(bytes: Uint8Array, view: DataView, p: number, size: number, hash: number): string | null {
-  const text = readText(bytes, p, p + size);
-  if (text === null) return null;
-  const slot = hash >>> (32 - SLOT_BITS);
-  storeKey(recentWords, slot * SLOT_WORDS, view, p, size);
-  recentTexts[slot] = text;
-  return text;
+  if (recentWords[w] === size && isKeyAt(recentWords, w, view, p, p + size)) return recentKeys[slot]!;
+  const key = readText(bytes, p + 1, p + size);
+  if (key === null) return null;
+  storeKey(recentWords, w, view, p, size);
+  recentKeys[slot] = key;
+  return key;
 }

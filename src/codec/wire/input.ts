@@ -1,24 +1,24 @@
 import { MAX_ARRAY_LENGTH } from "../../runtime/values/object-size.ts";
 import * as c from "./constants.ts";
-import { cacheText, findText, hashKey, lastWord, MAX_CACHED_BYTES } from "./encoded-keys.ts";
+import { lastWord } from "./encoded-keys.ts";
 import { DecodeError } from "./errors.ts";
 import { locate, type PathContext } from "./locate.ts";
 import { latin1Slice, readUtf8, textProblem } from "./text.ts";
 
 /** Short strings are sliced from one decoded run of this many bytes, the window. Each slice keeps it in memory. */
 const WINDOW_BYTES = 1024;
+/** A window of this size costs hardly more than one string. It follows a window with fewer than `DENSE_WINDOW_USES`. */
+const SMALL_WINDOW_BYTES = 240;
+const DENSE_WINDOW_USES = 4;
 const WINDOWED_BYTES = 128;
-/** Strings up to this size are looked up in a cache, by their two words. */
-const SHORT_BYTES = 8;
-const SHORT_SLOT_BITS = 11;
+/** Strings up to this size are looked up in a cache, unless it is faster to slice them. */
+const SHORT_BYTES = 16;
+const SHORT_SLOT_BITS = 12;
 const shortStrings: string[] = new Array(1 << SHORT_SLOT_BITS).fill("");
-/** The size, first word and last word of each. */
-const shortWords = new Int32Array(3 << SHORT_SLOT_BITS);
-/** While strings miss a cache, only one in this many is added. A prime, so that all properties get their turn. */
+/** The size of each, and four words that cover its bytes. */
+const shortWords = new Int32Array(5 << SHORT_SLOT_BITS);
+/** Most strings that miss the cache never repeat, so only one in this many is added. A prime, so that all get a turn. */
 const SAMPLED_MISS = 17;
-/** The cache of `readAscii` pays only with this many hits for each miss. A hit subtracts 1 from the score. */
-const MISS_SCORE = 8;
-const MAX_MISS_SCORE = 64;
 const NOT_ASCII = 0x80808080 | 0;
 /** If fewer strings than this are sliced from a window, the next `UNWINDOWED_STRINGS` get none. */
 const MIN_WINDOW_USES = 2;
@@ -55,8 +55,8 @@ export abstract class Input {
   protected elementsLeft = 0;
   /** The last error thrown by `fail`, to distinguish it from errors thrown by user code. */
   protected failure: DecodeError | null = null;
-  /** Remaining bytes of address space that resizable buffers may reserve. */
-  protected reservable = 0;
+  /** Bytes of address space that the message's resizable buffers have reserved. */
+  private reserved = 0;
   /** Maximum number of resizable buffers per message. */
   protected maxResizable = MAX_RESIZABLE;
   private resizable = 0;
@@ -72,7 +72,6 @@ export abstract class Input {
   private windowUses = 0;
   private unwindowed = 0;
   private unsampled = 0;
-  private missScore = 0;
   /** Whether the last message was in the same array. */
   private isReused = false;
   private viewedBytes = 0;
@@ -83,9 +82,9 @@ export abstract class Input {
     if (!this.isReused || bytes.length !== this.viewedBytes) this.view = null;
     this.bytes = bytes;
     this.failure = null;
-    this.reservable = MAX_RESERVED_BYTES;
+    this.reserved = 0;
     this.resizable = 0;
-    this.workMs = this.maxWorkMs ?? WORK_MS + (end - start) * WORK_MS_PER_BYTE;
+    this.workMs = 0;
     this.start = start;
     this.p = start;
     this.end = end;
@@ -93,7 +92,7 @@ export abstract class Input {
     this.windowStart = end;
     // A short message has only one window, so recent messages decide whether creating it pays off.
     if (end - start < WINDOW_BYTES) return;
-    this.windowUses = MIN_WINDOW_USES;
+    this.windowUses = DENSE_WINDOW_USES;
     this.unwindowed = 0;
   }
 
@@ -172,8 +171,8 @@ export abstract class Input {
 
   /** Charges superlinear work to the time limit. `ms` is an estimate, so the outcome is the same on every machine. */
   chargeWork(ms: number, what: string): void {
-    this.workMs -= ms;
-    if (this.workMs < 0)
+    this.workMs += ms;
+    if (this.workMs > (this.maxWorkMs ?? WORK_MS + (this.end - this.start) * WORK_MS_PER_BYTE))
       this.fail(`${what} would take too long; if this is intended, decode with a higher \`maxWork\``);
   }
 
@@ -184,8 +183,9 @@ export abstract class Input {
         `more than ${this.maxResizable} resizable buffers; if this is intended, decode with a higher \`maxResizable\``,
       );
     }
-    this.reservable -= bytes;
-    if (this.reservable < 0) this.fail(`resizable buffers of more than ${MAX_RESERVED_BYTES} bytes in total`);
+    this.reserved += bytes;
+    if (this.reserved > MAX_RESERVED_BYTES)
+      this.fail(`resizable buffers of more than ${MAX_RESERVED_BYTES} bytes in total`);
   }
 
   /** @internal Returns the type code of the next item if it is an extension, otherwise NaN. Consumes nothing. */
@@ -277,53 +277,58 @@ export abstract class Input {
     if (size === 0) return "";
     if (size > WINDOWED_BYTES) return this.readUnicode(p, end);
     const view = this.dataView();
-    if (size <= SHORT_BYTES) return this.readShort(view, p, size);
-    // Check eight bytes at a time. The string is longer than that, so the last eight may overlap the others.
-    const last = end - 8;
-    let union = view.getInt32(last, true) | view.getInt32(last + 4, true);
-    for (let i = p; i < last; i += 8) union |= view.getInt32(i, true) | view.getInt32(i + 4, true);
-    if ((union & NOT_ASCII) !== 0) return this.readUnicode(p, end);
-    if ((p < this.windowStart || end > this.windowEnd) && !this.openWindow(p)) return this.readAscii(view, p, size);
-    return this.sliceWindow(p, end);
+    if (size < 4 || (size <= SHORT_BYTES && !this.isInWindow(p, end))) return this.readShort(view, p, size);
+    // Check the first four bytes, the last eight, and the others eight at a time. They may overlap.
+    let union = view.getInt32(p, true) | view.getInt32(Math.max(p, end - 8), true) | view.getInt32(end - 4, true);
+    for (let i = p + 4; i < end - 8; i += 8) union |= view.getInt32(i, true) | view.getInt32(i + 4, true);
+    return (union & NOT_ASCII) === 0 ? this.readAscii(p, end) : this.readUnicode(p, end);
   }
 
-  /** Reads a string without a window. It may be one of a few categories, or an id that never repeats. */
-  private readAscii(view: DataView, p: number, size: number): string {
-    const { bytes } = this;
-    if (size > MAX_CACHED_BYTES || (this.missScore > MAX_MISS_SCORE / 2 && !this.isSampled()))
-      return latin1Slice.call(bytes, p, p + size);
-    const hash = hashKey(view, p, size);
-    const text = findText(view, p, size, hash);
-    this.missScore =
-      text === null ? Math.min(this.missScore + MISS_SCORE, MAX_MISS_SCORE) : Math.max(this.missScore - 1, 0);
-    return text ?? cacheText(bytes, view, p, size, hash)!;
+  private readShort(view: DataView, p: number, size: number): string {
+    const end = p + size;
+    const first = size > 4 ? view.getInt32(p, true) : 0;
+    const second = size > 8 ? view.getInt32(p + 4, true) : 0;
+    const third = size > 8 ? view.getInt32(end - 8, true) : 0;
+    const last = lastWord(view, p, size);
+    const hash = Math.imul((Math.imul(first ^ third, 31) + last + size) | 0, 0x9e3779b1);
+    const slot = hash >>> (32 - SHORT_SLOT_BITS);
+    const words = shortWords;
+    const w = slot * 5;
+    if (
+      words[w] === last &&
+      words[w + 1] === first &&
+      words[w + 2] === size &&
+      words[w + 3] === second &&
+      words[w + 4] === third
+    )
+      return shortStrings[slot]!;
+    if (++this.unsampled < SAMPLED_MISS) {
+      if (((first | second | third | last) & NOT_ASCII) !== 0) return this.readUnicode(p, end);
+      return size > 4 ? this.readAscii(p, end) : asciiOfWord(last, size);
+    }
+    this.unsampled = 0;
+    // A slice would keep its window in the cache.
+    shortStrings[slot] = this.readUnicode(p, end);
+    words[w] = last;
+    words[w + 1] = first;
+    words[w + 2] = size;
+    words[w + 3] = second;
+    words[w + 4] = third;
+    return shortStrings[slot]!;
   }
 
-  private isSampled(): boolean {
-    this.unsampled = (this.unsampled + 1) % SAMPLED_MISS;
-    return this.unsampled === 0;
+  private readAscii(p: number, end: number): string {
+    if (!this.isInWindow(p, end) && !this.openWindow(p)) return latin1Slice.call(this.bytes, p, end);
+    this.windowUses++;
+    return this.window.substring(p - this.windowStart, end - this.windowStart);
+  }
+
+  private isInWindow(p: number, end: number): boolean {
+    return p >= this.windowStart && end <= this.windowEnd;
   }
 
   private readUnicode(p: number, end: number): string {
     return readUtf8(this.bytes, p, end) ?? this.fail(textProblem(end - p), p);
-  }
-
-  private readShort(view: DataView, p: number, size: number): string {
-    const last = lastWord(view, p, size);
-    const first = size > 4 ? view.getInt32(p, true) : 0;
-    const slot = Math.imul(Math.imul(first, 31) + last + size, 0x9e3779b1) >>> (32 - SHORT_SLOT_BITS);
-    const w = slot * 3;
-    if (shortWords[w] === size && shortWords[w + 1] === first && shortWords[w + 2] === last) return shortStrings[slot]!;
-    const end = p + size;
-    const isAscii = ((first | last) & NOT_ASCII) === 0;
-    // Most strings that miss the cache are ids that never repeat.
-    if (isAscii && p >= this.windowStart && end <= this.windowEnd && !this.isSampled()) return this.sliceWindow(p, end);
-    const text = isAscii ? latin1Slice.call(this.bytes, p, end) : this.readUnicode(p, end);
-    shortWords[w] = size;
-    shortWords[w + 1] = first;
-    shortWords[w + 2] = last;
-    shortStrings[slot] = text;
-    return text;
   }
 
   /**
@@ -335,16 +340,21 @@ export abstract class Input {
       if (++this.unwindowed <= UNWINDOWED_STRINGS) return false;
       this.unwindowed = 0;
     }
+    const size = this.windowUses < DENSE_WINDOW_USES ? SMALL_WINDOW_BYTES : WINDOW_BYTES;
     this.windowUses = 0;
     this.windowStart = p;
     // A short remainder would not pay for a window of its own.
-    this.windowEnd = this.end - p < 2 * WINDOW_BYTES ? this.end : p + WINDOW_BYTES;
+    this.windowEnd = this.end - p < 2 * size ? this.end : p + size;
     this.window = latin1Slice.call(this.bytes, p, this.windowEnd);
     return true;
   }
+}
 
-  private sliceWindow(p: number, end: number): string {
-    this.windowUses++;
-    return this.window.substring(p - this.windowStart, end - this.windowStart);
-  }
+/** Returns the string of at most four bytes that has this `lastWord`. That is faster than a call of native code. */
+function asciiOfWord(word: number, size: number): string {
+  const a = word & 0xff;
+  const b = (word >> 8) & 0xff;
+  const c = (word >> 16) & 0xff;
+  if (size > 2) return size === 3 ? String.fromCharCode(a, b, c) : String.fromCharCode(a, b, c, word >> 24);
+  return size === 1 ? String.fromCharCode(a) : String.fromCharCode(a, b);
 }
