@@ -305,9 +305,11 @@ export class Decoder extends CompositeReader {
 
   private readShaped(shape: ReadShape, depth: number): unknown {
     if (depth >= this.recursion) return readIteratively(this, openFrame.shaped(this, shape), depth);
-    const { keys, type } = shape;
+    const { keys, type, code } = shape;
     this.chargeElements(keys.length);
-    return type === null ? this.readValues(shape, depth + 1) : this.readShapedComposite(shape, type, depth + 1);
+    if (type !== null) return this.readShapedComposite(shape, type, depth + 1);
+    const reader = code === null ? null : this.objects === null ? code.reader : code.graphReader;
+    return reader === null ? this.readValues(shape, depth + 1) : reader(this, depth + 1);
   }
 
   private readArray(count: number, depth: number): unknown[] {

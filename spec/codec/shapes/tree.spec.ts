@@ -195,6 +195,14 @@ describe("a frequent shape", () => {
     }
   });
 
+  test("does not set the prototype through a key with a longer header than it needs", () => {
+    const bytes = Uint8Array.of(0x81, 0xd9, 9, ...Buffer.from("__proto__"), 0x81, 0xa1, 0x61, 1);
+    for (const times of [0, HOT]) {
+      warm(bytes, times);
+      expectSame(decode(bytes), objectOf(Object.prototype, [["__proto__", { a: 1 }]]));
+    }
+  });
+
   test("has at most the maximum number of keys", () => {
     for (const count of [MAX_KNOWN_KEYS, MAX_KNOWN_KEYS + 1]) {
       const value = Object.fromEntries(Array.from({ length: count }, (_, k) => [`of ${count}: ${k}`, k]));

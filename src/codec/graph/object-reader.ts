@@ -169,15 +169,16 @@ export abstract class ObjectReader extends BackReferenceReader {
 
   /** Counts a reference to a shape that has no code. */
   protected countReference(shape: ReadShape): void {
-    if (++shape.references === REFERENCES_BEFORE_TREE) shape.code = tree.addShape(shape.keys);
+    if (++shape.references !== REFERENCES_BEFORE_TREE) return;
+    shape.code = tree.addShape(shape.keys);
+    if (shape.code !== null) shape.code.isUsed = true;
   }
 
-  /** Reads the values of a plain object that refers to its shape. */
-  protected readValues(this: ObjectReader & ValueDecoder, shape: ReadShape, depth: number): object {
+  /** Reads the values of a plain object that refers to a shape without a reader. */
+  protected readValues(shape: ReadShape, depth: number): object {
     const { keys, code } = shape;
     if (code === null) this.countReference(shape);
-    const reader = code === null ? null : code.valuesReader(this.objects !== null);
-    if (reader !== null) return reader(this, depth);
+    else code.countReference(this.objects !== null);
     // A shape that is too wide for a reader still gets a constructor.
     if (code !== null && this.objects === null && keys.length > MAX_KEYS)
       return code.create(this.readMany(keys.length, depth));

@@ -15,12 +15,13 @@ export type Reader = (decoder: ValueDecoder, depth: number) => object;
 export class ShapeCode {
   /** Cleared by the tree of shapes, to find those that it can drop. */
   isUsed = false;
+  /** Read the values after a reference to this shape into a plain object, without and with back references. */
+  reader: Reader | null = null;
+  graphReader: Reader | null = null;
   private uses = 0;
   private canCompile = true;
   private construct: ((...values: unknown[]) => object) | null = null;
   private assign: ((object: object, values: readonly unknown[]) => void) | null = null;
-  private reader: Reader | null = null;
-  private graphReader: Reader | null = null;
   private readonly emptySlots: number;
 
   constructor(readonly keys: readonly string[]) {
@@ -46,15 +47,11 @@ export class ShapeCode {
     return this.assign !== null;
   }
 
-  /** Returns the code that reads the values after a reference to this shape into a plain object, or null. */
-  valuesReader(isGraph: boolean): Reader | null {
-    this.isUsed = true;
-    const reader = isGraph ? this.graphReader : this.reader;
-    if (reader !== null || this.keys.length > MAX_KEYS || this.emptySlots > 0 || !this.isDue(USES_BEFORE_VALUES_READER))
-      return reader;
+  /** Counts a reference that was read without `reader` or `graphReader`. */
+  countReference(isGraph: boolean): void {
+    if (this.keys.length > MAX_KEYS || this.emptySlots > 0 || !this.isDue(USES_BEFORE_VALUES_READER)) return;
     if (isGraph) this.graphReader = this.compile(graphReaderSource);
     else this.reader = this.compile(readerSource);
-    return null;
   }
 
   private isDue(uses: number): boolean {

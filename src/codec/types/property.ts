@@ -1,7 +1,7 @@
 import * as types from "node:util/types";
 import { asInvalid } from "../../base/arguments.ts";
 import { hasNoExtraKeys, ownKeyCount, shallowSizeOf } from "../../runtime/values/object-size.ts";
-import { NIL } from "../wire/constants.ts";
+import { NIL, STR8 } from "../wire/constants.ts";
 
 /** Integer keys below this cost no extra memory, because JavaScriptCore allocates that many element slots anyway. */
 const DENSE_INDEXES = 10;
@@ -57,8 +57,9 @@ export function defineOwn(object: object, key: string, value: unknown): void {
 
 /** Whether the encoded key at `p` needs no `setProperty`. Reading a character of the decoded key would flatten it. */
 export function isOrdinaryKeyAt(bytes: Uint8Array, p: number): boolean {
-  const unit = bytes[p + 1]!;
-  return bytes[p]! < NIL && (unit < 0x31 || unit > 0x39) && unit !== 0x5f && !isPrototypeFrozen;
+  const lead = bytes[p]!;
+  const unit = bytes[lead === STR8 ? p + 2 : p + 1]!;
+  return (lead < NIL || lead === STR8) && (unit < 0x31 || unit > 0x39) && unit !== 0x5f && !isPrototypeFrozen;
 }
 
 /** Whether a key is an integer for which JavaScriptCore would allocate many empty array slots below it. */

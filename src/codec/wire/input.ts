@@ -1,6 +1,6 @@
 import { MAX_ARRAY_LENGTH } from "../../runtime/values/object-size.ts";
 import * as c from "./constants.ts";
-import { lastWord } from "./encoded-keys.ts";
+import { lastWord, mix } from "./encoded-keys.ts";
 import { DecodeError } from "./errors.ts";
 import { locate, type PathContext } from "./locate.ts";
 import { latin1Slice, readUtf8, textProblem } from "./text.ts";
@@ -290,8 +290,7 @@ export abstract class Input {
     const second = size > 8 ? view.getInt32(p + 4, true) : 0;
     const third = size > 8 ? view.getInt32(end - 8, true) : 0;
     const last = lastWord(view, p, size);
-    const hash = Math.imul((Math.imul(first ^ third, 31) + last + size) | 0, 0x9e3779b1);
-    const slot = hash >>> (32 - SHORT_SLOT_BITS);
+    const slot = Math.imul(mix(mix(first ^ size, second), third) ^ last, 0x9e3779b1) >>> (32 - SHORT_SLOT_BITS);
     const words = shortWords;
     const w = slot * 5;
     if (
