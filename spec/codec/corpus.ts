@@ -19,6 +19,9 @@ function code(): Uint8Array[] {
   return [encode([Math.max, (x: number) => x, capture(Base, () => ({ shared })), closure], { code: true })];
 }
 
+/** Not every runtime has this class: [1, null, "QuotaExceededError", "no"]. */
+const QUOTA_ERROR = Uint8Array.fromHex(`c900000019399401c0b2${Buffer.from("QuotaExceededError").toHex()}a26e6f`);
+
 /** The buffers out of band for the messages of the corpus. */
 export const BUFFERS = [new ArrayBuffer(64), new Uint8Array(600).subarray(8, 520)];
 export const REFERENCES = [{ ref: 0 }];
@@ -73,6 +76,7 @@ export async function corpus(): Promise<Uint8Array[]> {
     ...samples.map(({ make }) => encode(make(), { errorStacks: false })),
     ...documented(),
     ...linked(),
+    QUOTA_ERROR,
     ...repetitive(),
     ...code(),
     await encodeAsync(blobs),
