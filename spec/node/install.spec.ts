@@ -147,7 +147,7 @@ describe("from a tarball that npm has installed", () => {
         const required = require(specifier);
         for (const [name, value] of Object.entries(await import(specifier)).sort(([a], [b]) => a.localeCompare(b))) {
           // Only Bun's entries export the internal functions that encoded data refers to.
-          if (/^(tableOf|sent|actorProxy|failedTask|refStream)/.test(name)) continue;
+          if (/^(tableOf|sent|actorProxy|failedTask|refStream|sharedHandle)/.test(name)) continue;
           if (!seen.has(name)) seen.set(name, value);
           console.log(specifier, name, typeof value, /^[A-Z]/.test(name) && value.name, required[name] === value, seen.get(name) === value);
         }

@@ -4,6 +4,8 @@ import { bunVersionOf, findBun } from "./find-bun.js";
 import { loadEntry, OLDEST_NODE } from "./load.js";
 
 const require = createRequire(import.meta.url);
+// For `findBun` on old versions.
+process.getBuiltinModule ??= require;
 const { join } = require("node:path");
 const root = require("node:url").fileURLToPath(new URL("../../..", import.meta.url));
 const args = process.argv.slice(2);
