@@ -96,14 +96,17 @@ test("the hand-over of a lock does not poll idle subscriptions, which still get 
   for (const { value } of await Promise.all(events)) expect(value).toMatchObject({ kind: "seal", name: "last" });
 });
 
-test("ready resolves if the value was read, although its name is unbound again before the next poll", async () => {
+test("ready waits for the next value if the name is read and unbound again before the next poll", async () => {
   const store = freshStore();
   const current = store.current("name");
   const { ready } = current;
   const ref = store.put(1, { name: "name" });
   expect(current.value).toBe(1);
   store.free(ref);
-  expect((await ready).value).toBe(1);
+  await Bun.sleep(10);
+  expect(current.value).toBeUndefined();
+  store.put(2, { name: "name" });
+  expect((await ready).value).toBe(2);
 });
 
 test("stats counts the handles of all Stores of a process, also after one of them is closed", () => {
