@@ -15,6 +15,7 @@ export const FILES: ExceptedFiles = {
   "spec/codec/automatic/modules.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/pools.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/refusals.spec.ts": "it starts both runtimes itself",
+  "spec/codec/automatic/sentinels.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/stability.spec.ts": "it starts both runtimes itself",
 };
 

@@ -128,9 +128,9 @@ const arrayName = getterOf<ArrayBufferView, string | undefined>(Uint8Array.proto
  * internal data. Returns the reason to reject it, or null.
  */
 export function lostPrototypeReason(value: object): string | null {
-  if (isCertainlyPlain(value)) return null;
-  const prototype = prototypeReason(value);
-  if (prototype !== null) return prototype;
+  // To the addon of Node.js, a built-in class's prototype is a plain object.
+  const prototype = Object.hasOwn(value, "constructor") ? prototypeReason(value) : null;
+  if (prototype !== null || isCertainlyPlain(value)) return prototype;
   const keys = Reflect.ownKeys(value);
   const type = builtinTypeOf(value, keys);
   if (type !== undefined) {
