@@ -27,6 +27,7 @@ export function slowedInTypeScript(): Side {
   const tree = join(root, "build", "perf", "slowed");
   rmSync(tree, { recursive: true, force: true });
   cpSync(join(root, "src"), join(tree, "src"), { recursive: true });
+  cpSync(join(root, "package.json"), join(tree, "package.json"));
   if (!existsSync(join(tree, "csrc"))) symlinkSync(join(root, "csrc"), join(tree, "csrc"));
   renameSync(join(tree, "src", "index.ts"), join(tree, "src", "unslowed.ts"));
   writeFileSync(join(tree, "src", "index.ts"), SLOWED);
