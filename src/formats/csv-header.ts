@@ -43,7 +43,7 @@ function hasCaption(names: Cells, rows: readonly Cells[], options: Options): boo
 }
 
 /**
- * Looks for a word such as EUR above a column of values, in the first `count` rows, which are unlike the others.
+ * Finds a word such as EUR above a column of values, in the first `count` rows, which are unlike the others.
  *
  * @param isOpen whether the type of a column is undeclared
  */

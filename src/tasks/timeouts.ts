@@ -192,7 +192,7 @@ export const UNREAD_STREAM_POLL_MS = 500;
 /** How often the host checks for actors that can no longer be called. */
 export const UNREACHABLE_ACTOR_POLL_MS = 500;
 
-/** How often a host looks for actors that make no progress, and an actor for unfinished calls to report as awaited. */
+/** How often a host checks for actors that make no progress, and an actor for unfinished calls to report as awaited. */
 export const DEADLOCK_POLL_MS = 250;
 export const AWAIT_REPORT_DELAY_MS = 100;
 

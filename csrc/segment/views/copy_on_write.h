@@ -31,7 +31,7 @@ int pm_mapping_copy_on_write(const pm_mapping *seen, uint32_t slot);
 /* Counts objects whose part of the client's heap mapping has become private, or with a negative number, shared again. */
 void pm_cow_count_in_heap(pm_client *client, int32_t objects);
 
-/* Returns true if this process has so many of those that new reads must stay out of the heap mappings. */
+/* Returns true if this process has reached the limit for those; new reads then stay out of the heap mappings. */
 bool pm_cow_is_at_limit(void);
 
 /* Waits briefly while another thread finishes changing a mapping. Sleeps instead of spinning, because that thread may

@@ -1,4 +1,4 @@
-// A store's file that was copied while in use may have torn objects, so nothing opens it until somebody accepts that.
+// A store's file that was copied while in use may have torn objects, so nothing opens it until the user accepts that.
 import { expect, test } from "bun:test";
 import { copyFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -80,7 +80,7 @@ test.each([
   expect([results.map(bytes => (bytes as Uint8Array)[0]), puts]).toEqual([[1, 2, 3], expectedPuts]);
 });
 
-test("a large typed array is refused without a look at its elements", () => {
+test("a large typed array is refused without reading its elements", () => {
   using keys = spyOn(Reflect, "ownKeys");
   expect([plainCopyOf(new Float64Array(1 << 20)), keys.mock.calls.length]).toEqual([undefined, 0]);
 });
