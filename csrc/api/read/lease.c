@@ -375,7 +375,7 @@ static int32_t lease_oversize(plasmid_store *store, uint32_t slot, bool *locked)
 static int32_t lease_elsewhere(plasmid_store *store, uint32_t slot, bool *locked) {
 	pm_client *client = store->client;
 	const uint64_t bytes = pm_entry_at(client, slot)->bytes;
-	const bool is_small = bytes < PLASMID_MAPPED_BYTES && (client->held.leases[slot] != 0 || pm_cow_is_at_limit());
+	const bool is_small = bytes < PLASMID_MAPPED_BYTES && (client->held.leases[slot] != 0 || pm_cow_is_at_limit(client));
 	if (is_small || !pm_mapping_owns_pages(client, slot))
 		return lease_locked(store, slot, &(view_source){.mapping = PM_MAPPING_FIXED}, locked);
 	uint32_t token;
@@ -409,7 +409,7 @@ static int32_t lease_in_heap(plasmid_store *store, uint32_t slot, uint64_t *at, 
 		*at = pm_to_bytes(client, entry->start);
 		*bytes = entry->bytes;
 	}
-	int32_t r = is_separate(store, slot) && (pm_cow_is_at_limit() || !pm_heap_is_vacant(client, slot))
+	int32_t r = is_separate(store, slot) && (pm_cow_is_at_limit(client) || !pm_heap_is_vacant(client, slot))
 	                ? lease_elsewhere(store, slot, locked)
 	                : lease_locked(store, slot, &(view_source){0}, locked);
 	if (r == 0 && client->locations != NULL)

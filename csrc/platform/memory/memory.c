@@ -1,10 +1,12 @@
 #include "platform/memory/memory.h"
 
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "platform/files/file.h"
 #include "platform/memory/page.h"
 
 #ifndef MADV_POPULATE_READ
@@ -16,6 +18,7 @@
 #define MREMAP_DONTUNMAP 4
 #endif
 
+#define DEFAULT_MAX_MAPPINGS 65530u
 #define SAMPLED_PAGES 8u
 #define PREFAULT_STEP (1u << 20)
 #define FAULT_WINDOW 65536u /* bytes that the kernel maps per read fault (fault-around) */
@@ -71,6 +74,13 @@ void *pm_memory_map_again(void *from, uint64_t bytes) {
 	void *hint = aligned_like((uintptr_t)from, bytes);
 	long mapped = syscall(SYS_mremap, from, bytes, bytes, MREMAP_MAYMOVE | MREMAP_DONTUNMAP, hint);
 	return mapped == -1 ? NULL : (void *)mapped;
+}
+
+uint32_t pm_memory_max_mappings(void) {
+	char text[16];
+	const uint32_t count =
+			(uint32_t)strtoul(pm_file_read_text("/proc/sys/vm/max_map_count", text, sizeof text), NULL, 10);
+	return count != 0 ? count : DEFAULT_MAX_MAPPINGS;
 }
 
 bool pm_memory_limited(void) {

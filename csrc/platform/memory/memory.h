@@ -38,6 +38,9 @@ int pm_memory_move(void *to, void *from, uint64_t bytes);
  * Linux 5.13. */
 void *pm_memory_map_again(void *from, uint64_t bytes);
 
+/* Returns how many mappings the kernel allows a process (vm.max_map_count). */
+uint32_t pm_memory_max_mappings(void);
+
 /* Returns whether this process has an address space limit (`ulimit -v`). */
 bool pm_memory_limited(void);
 

@@ -119,6 +119,10 @@ void pm_pages_free(void *at) {
 	}
 }
 
+uint32_t pm_memory_max_mappings(void) {
+	return UINT32_MAX;
+}
+
 bool pm_memory_limited(void) {
 	return true;
 }

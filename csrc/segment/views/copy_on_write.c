@@ -23,8 +23,18 @@ void pm_cow_count_in_heap(pm_client *client, int32_t objects) {
 	pm_add(&private_in_heaps, (uint32_t)objects);
 }
 
-bool pm_cow_is_at_limit(void) {
-	return pm_load_relaxed(&private_in_heaps) >= PM_MAPPINGS;
+/* A write cannot be refused, so each leased object must have room for its two mappings before it is written to. That
+ * leaves a quarter of the kernel's limit for the mapping table and for the application. */
+static uint32_t max_leased(void) {
+	static uint32_t known;
+	if (pm_load_relaxed(&known) == 0)
+		pm_store_relaxed(&known, pm_memory_max_mappings() / 8 * 3);
+	return pm_load_relaxed(&known);
+}
+
+bool pm_cow_is_at_limit(const pm_client *client) {
+	const uint32_t leased = client->held.leased;
+	return pm_load_relaxed(&private_in_heaps) >= PM_MAPPINGS || (leased >= PM_MAPPINGS && leased >= max_leased());
 }
 
 void pm_cow_wait(void) {

@@ -31,8 +31,9 @@ int pm_mapping_copy_on_write(const pm_mapping *seen, uint32_t slot);
 /* Counts objects whose part of the client's heap mapping has become private, or with a negative number, shared again. */
 void pm_cow_count_in_heap(pm_client *client, int32_t objects);
 
-/* Returns true if this process has reached the limit for those; new reads then stay out of the heap mappings. */
-bool pm_cow_is_at_limit(void);
+/* Returns true if new reads must stay out of the heap mapping, because this process has too many of those, or could have
+ * after writes to the views that it holds. Requires the lock. */
+bool pm_cow_is_at_limit(const pm_client *client);
 
 /* Waits briefly while another thread finishes changing a mapping. Sleeps instead of spinning, because that thread may
  * have a lower priority. */
