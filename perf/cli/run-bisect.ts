@@ -4,7 +4,6 @@ import type { Side } from "../compare/pair.ts";
 import { between, RevisionError, resolveRevision, subjectOf } from "../compare/revision.ts";
 import type { Judgement } from "../compare/verdict.ts";
 import { PROBES } from "../probes/list.ts";
-import { currentName } from "../run/former-names.ts";
 import { type Call, type Command, UsageError } from "./command.ts";
 import { PAIR_HELP, PAIR_OPTIONS, pairOptions } from "./comparison-options.ts";
 import { builtBase } from "./run-compare.ts";
@@ -25,7 +24,7 @@ export const bisectCommand: Command = {
   names: { max: 1, hint: "use --good and --bad to name revisions" },
   options: { ...PAIR_OPTIONS, good: { type: "string" }, bad: { type: "string" } },
   async run(call) {
-    const [probe] = call.names.map(currentName);
+    const [probe] = call.names;
     if (probe === undefined) throw new UsageError("bisect takes a probe; see bun perf compare --list");
     if (!Object.hasOwn(PROBES, probe)) throw new UsageError(`unknown probe ${probe}; see bun perf compare --list`);
     if (typeof call.options.good !== "string") throw new UsageError("bisect needs --good REVISION");

@@ -5,7 +5,6 @@ import { addMark, MARKS, readMarks } from "../history/marks.ts";
 import { anchorText, MIN_TREND_LINES, type Trend, trendsOf } from "../history/trend.ts";
 import { endText, searchCommand, shiftText, unjudgedText } from "../history/trend-text.ts";
 import { PROBES } from "../probes/list.ts";
-import { currentName } from "../run/former-names.ts";
 import { columns } from "./columns.ts";
 import { type Call, type Command, UsageError } from "./command.ts";
 import { selectNames } from "./select.ts";
@@ -55,7 +54,7 @@ function readTrends(file: string, marks: string): Trend[] {
 }
 
 async function mark({ options }: Call, history: string, marks: string): Promise<void> {
-  const [probe, revision] = String(options.mark).split("@").map(currentName);
+  const [probe, revision] = String(options.mark).split("@");
   if (!probe || !revision || typeof options.why !== "string") {
     throw new UsageError("usage: --mark PROBE@REVISION --why TEXT");
   }

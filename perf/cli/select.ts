@@ -1,9 +1,8 @@
-import { currentName, formerName } from "../run/former-names.ts";
 import { UsageError } from "./command.ts";
 
 /**
  * Selects names by patterns. An exact match selects only that name; any other pattern selects every name that contains
- * it. No patterns select all names. Former names match, too.
+ * it. No patterns select all names.
  * @throws UsageError if a pattern matches nothing, which is probably a typo
  */
 export function selectNames(
@@ -15,10 +14,7 @@ export function selectNames(
   const found = new Set<string>();
   for (const pattern of patterns) {
     if (pattern === "") throw new UsageError("a name pattern is empty");
-    const exact = currentName(pattern);
-    const matches = all.includes(exact)
-      ? [exact]
-      : all.filter(name => name.includes(pattern) || formerName(name).includes(pattern));
+    const matches = all.includes(pattern) ? [pattern] : all.filter(name => name.includes(pattern));
     if (matches.length === 0) throw new UsageError(noMatch(pattern));
     for (const name of matches) found.add(name);
   }

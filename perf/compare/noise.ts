@@ -1,4 +1,3 @@
-import { withCurrentKeys } from "../run/former-names.ts";
 import { readSaved, save } from "../run/saved.ts";
 import { machineName, withoutKernel } from "./machine.ts";
 import { type Difference, noiseLevel } from "./noise-level.ts";
@@ -23,7 +22,7 @@ export function readNoise(): Noise {
   const machine = machineName();
   const noise = readSaved<Noise>(FILE);
   const isOurs = noise?.schema === SCHEMA && withoutKernel(noise.machine) === withoutKernel(machine);
-  return isOurs ? { ...noise, changes: withCurrentKeys(noise.changes) } : { schema: SCHEMA, machine, changes: {} };
+  return isOurs ? noise : { schema: SCHEMA, machine, changes: {} };
 }
 
 /** Adds the result of a comparison of a checkout with itself. */

@@ -1,7 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { currentName } from "../run/former-names.ts";
 import type { Environment } from "./recording.ts";
 
 /** The current format version. Lines with any other version are rejected. */
@@ -86,5 +85,5 @@ function parseLine(text: string, location: string): HistoryLine {
     if (typeof line[field] !== type)
       throw new HistoryError(`${location} has a missing or invalid ${field}: expected a ${type}`);
   }
-  return { ...line, probe: currentName(line.probe) };
+  return line;
 }

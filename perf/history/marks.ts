@@ -1,7 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { currentName } from "../run/former-names.ts";
 
 /** Explains a known, lasting change in a probe's speed, so that the change is no longer reported as new. */
 export interface Mark {
@@ -15,8 +14,7 @@ export const MARKS = join(root, "perf", "marks.json");
 
 export function readMarks(file = MARKS): Mark[] {
   try {
-    const marks: Mark[] = JSON.parse(readFileSync(file, "utf8"));
-    return marks.map(mark => ({ ...mark, probe: currentName(mark.probe) }));
+    return JSON.parse(readFileSync(file, "utf8"));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
     throw error;

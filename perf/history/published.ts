@@ -6,7 +6,6 @@ import { root } from "../../scripts/paths.ts";
 import { memoryChartOf, speedChartOf } from "./chart.ts";
 import { figuresOf, headlinesOf, withFigures } from "./figures.ts";
 import { pickEnvironment, type Recording } from "./recording.ts";
-import { withCurrentNames } from "./saved-runs.ts";
 import { publishedBenches } from "./showcase.ts";
 
 const RUN = "perf/published.json";
@@ -27,7 +26,7 @@ export const PAGES: Readonly<Record<string, (recording: Recording) => string>> =
 };
 
 export function publishedRun(tree = root): Recording {
-  return withCurrentNames(JSON.parse(readFileSync(join(tree, RUN), "utf8")));
+  return JSON.parse(readFileSync(join(tree, RUN), "utf8"));
 }
 
 /** Returns why a run may not be published, or undefined if it may. */

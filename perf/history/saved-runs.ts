@@ -1,4 +1,3 @@
-import { currentName, withCurrentKeys } from "../run/former-names.ts";
 import { readSaved, save } from "../run/saved.ts";
 import { mergeRuns, newer, type Recording } from "./recording.ts";
 
@@ -16,12 +15,12 @@ export function kindOf({ quick }: { quick: boolean }): RunKind {
 
 /** Reads the last run of a kind. @throws SavedFileError */
 export function lastRun(kind: RunKind): Recording | undefined {
-  return read(FILES[kind]);
+  return readSaved<Recording>(FILES[kind]);
 }
 
 /** Reads the run that the last one replaced. @throws SavedFileError */
 function previousRun(kind: RunKind): Recording | undefined {
-  return read(`previous-${FILES[kind]}`);
+  return readSaved<Recording>(`previous-${FILES[kind]}`);
 }
 
 /** Saves a run, and retains the one that it replaces for the dashboard's changes. */
@@ -37,31 +36,8 @@ export function saveLatest(recording: Recording): void {
 
 /** Reads the latest run, completed with the saved rows of other benchmarks, and the run before it. @throws SavedFileError */
 export function currentRuns(): { recording: Recording | undefined; previous: Recording | undefined } {
-  const [saved, latest] = [newer(lastRun("full"), lastRun("quick")), read(LATEST)];
+  const [saved, latest] = [newer(lastRun("full"), lastRun("quick")), readSaved<Recording>(LATEST)];
   if (latest !== undefined && newer(saved, latest) === latest)
     return { recording: mergeRuns(saved, latest), previous: lastRun(kindOf(latest)) };
   return { recording: saved, previous: saved && previousRun(kindOf(saved)) };
-}
-
-/** Translates the former names of benchmarks in a saved run. */
-export function withCurrentNames(recording: Recording): Recording {
-  const { rows, failed, earlier, partial, settings } = recording;
-  return {
-    ...recording,
-    rows: rows.map(row => ({
-      ...row,
-      bench: currentName(row.bench),
-      // In older saved runs, the codec's rows start with the name of their data set.
-      what: row.bench.startsWith("codec:") ? row.what.replace(/^[\w-]+: /, "") : row.what,
-    })),
-    failed: failed.map(currentName),
-    ...(earlier && { earlier: earlier.map(currentName) }),
-    ...(partial && { partial: partial.map(currentName) }),
-    ...(settings && { settings: withCurrentKeys(settings) }),
-  };
-}
-
-function read(file: string): Recording | undefined {
-  const recording = readSaved<Recording>(file);
-  return recording && withCurrentNames(recording);
 }

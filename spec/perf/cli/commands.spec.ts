@@ -342,7 +342,7 @@ describe("bun perf", () => {
 
 describe("bun perf compare", () => {
   test("compares this checkout with the build of a revision", async () => {
-    const { out, err, code } = await perf("compare", "HEAD", "--only", "pee,encode:a", "--json", ...TINY);
+    const { out, err, code } = await perf("compare", "HEAD", "--only", "pee,encode:small-object", "--json", ...TINY);
     expect(err).toBe("");
     expect(code).toBe(0);
     const found = JSON.parse(out);
