@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { memoryChartOf, speedChartOf } from "../perf/history/chart.ts";
 import { BEGIN, END, withFigures } from "../perf/history/figures.ts";
 import { CHARTS, PAGES, publish, publishBlocker, publishedRun } from "../perf/history/published.ts";
-import { headlineRows, memoryRows } from "../perf/history/showcase.ts";
+import { headlineRows, memoryRows, missingResults } from "../perf/history/showcase.ts";
 import { speedUp } from "../perf/run/speed-up.ts";
 import { exactly } from "../perf/stats/sample.ts";
 import { root } from "../scripts/paths.ts";
@@ -37,6 +37,11 @@ test("the published run is one complete run with all repetitions, and includes t
   expect(publishBlocker(run)).toBeUndefined();
   expect(run).toMatchObject({ quick: false, failed: [] });
   expect(run.rows.map(row => row.bench)).toEqual(expect.arrayContaining(["tasks-calls", "cluster-pull", "recovery"]));
+});
+
+test("a published benchmark has every row that is selected from it", () => {
+  const isPublished = (result: string) => run.rows.some(({ bench }) => result.startsWith(`${bench}, `));
+  expect(missingResults(run.rows).filter(isPublished)).toEqual([]);
 });
 
 test("publishing writes the pages and the charts, or nothing if the run lacks a headline", () => {

@@ -55,7 +55,7 @@ export function speedChartOf({ rows, machine, bun }: Recording): string {
     });
     return [text(MARGIN, top + 14, selection.label, 'class="bold"'), ...lines];
   });
-  const title = "Plasmid gains on large values and on reads, not on small messages or updates";
+  const title = "Plasmid gains on large values and on reads, not on small messages or changes to a SharedMap";
   const legend = [
     ["faster", "Plasmid", MARGIN],
     ["slower", "What people use today", 110],

@@ -1,11 +1,12 @@
 /** Formats a run as Markdown, for the README and the page of results. */
 import { costsText } from "../run/call-costs.ts";
+import { referenceKindOf } from "../run/reference-kind.ts";
 import type { Row } from "../run/row.ts";
 import { speedUp } from "../run/speed-up.ts";
 import { formatNumber, textOf } from "../stats/format.ts";
 import type { Sample } from "../stats/sample.ts";
 import type { Environment, RecordedRow, Recording } from "./recording.ts";
-import { CODEC_JSON, CODEC_SETS, findRow, readmeRows, SECTIONS, type Selection } from "./showcase.ts";
+import { CODEC_JSON, CODEC_SETS, findRow, type Result, readmeRows, SECTIONS, type Selection } from "./showcase.ts";
 
 /** Markers around the generated results in a page. */
 export const BEGIN = "<!-- figures: written by `bun perf --readme` -->";
@@ -15,9 +16,8 @@ export const END = "<!-- end of the figures -->";
 const CODEC_PEERS = ["msgpackr", "bun:jsc", "JSON"];
 const DIRECTIONS = ["encode", "decode"];
 
-const RESULT_HEADS = ["Operation", "Plasmid", "Compared with", "Plasmid is", "Benchmark"];
-/** Columns that a table only has if one of its rows fills them. */
-const OPTIONAL_HEADS = ["Per call"];
+/** Introduces the second table of a section. */
+const LIMITS = "Against limits, which do less work:";
 
 /** The competitors whose versions are listed with the results. */
 const WITH_VERSION = ["Node.js", "Redis", "ioredis", "lmdb", "piscina", "bullmq", "msgpackr"];
@@ -36,7 +36,7 @@ export function headlinesOf(recording: Recording): string {
 export function figuresOf(recording: Recording): string {
   const { rows } = recording;
   const sections = [
-    ...Object.entries(SECTIONS).map(([heading, selections]) => [heading, resultTable(rows, selections)]),
+    ...Object.entries(SECTIONS).map(([heading, selections]) => [heading, sectionText(rows, selections)]),
     ["Serialization", [codecTable(rows), jsonTable(rows)].filter(Boolean).join("\n\n")],
     ["Hardware and versions", environmentText(recording)],
   ];
@@ -97,20 +97,33 @@ function verdictText(row: Row): string {
   return row.unit.endsWith("iB") ? factorText(times, ["smaller", "same size", "larger"]) : factorText(times);
 }
 
-function resultTable(rows: readonly RecordedRow[], selections: readonly Selection[]): string {
-  const cells = selections.flatMap(selection => {
+/** Formats the comparisons with peers, and below them those with limits, where being behind is no loss. */
+function sectionText(rows: readonly RecordedRow[], selections: readonly Selection[]): string {
+  const results = selections.flatMap((selection): Result[] => {
     const row = findRow(rows, selection);
-    if (row === undefined) return [];
+    return row === undefined ? [] : [[selection, row]];
+  });
+  const { peers = [], limits = [] } = Object.groupBy(results, ([{ peer }, row]) =>
+    peer !== undefined && referenceKindOf(row) === "limit" ? "limits" : "peers",
+  );
+  return [resultTable("Peer", peers), limits.length > 0 && LIMITS, resultTable("Limit", limits)]
+    .filter(Boolean)
+    .join("\n\n");
+}
+
+function resultTable(baselineHead: string, results: readonly Result[]): string {
+  const cells = results.map(([selection, row]) => {
     const comparison =
       selection.peer === undefined ? ["", ""] : [baselineText(selection, row, spreadText), verdictText(row)];
     const own = spreadText(selection, row.measured, row.unit);
-    return [[labelOf(selection), own, ...comparison, `\`${row.bench}\``, costsText(row.calls?.own)]];
+    return [labelOf(selection), own, ...comparison, `\`${row.bench}\``, costsText(row.calls?.own)];
   });
   // A further baseline of the same result shows only its comparison.
   const isRepeat = (i: number) => cells[i - 1]?.[0] === cells[i]![0] && cells[i - 1]![1] === cells[i]![1];
   const lines = cells.map((line, i) => (isRepeat(i) ? ["", "", line[2]!, line[3]!, "", ""] : line));
-  const heads = [...RESULT_HEADS, ...OPTIONAL_HEADS];
-  const isShown = (_: string, i: number) => i < RESULT_HEADS.length || cells.some(line => line[i] !== "");
+  const heads = ["Operation", "Plasmid", baselineHead, "Plasmid is", "Benchmark", "Per call"];
+  // Few benchmarks time single calls.
+  const isShown = (_: string, i: number) => heads[i] !== "Per call" || cells.some(line => line[i] !== "");
   return table(
     heads.filter(isShown),
     lines.map(line => line.filter(isShown)),

@@ -20,6 +20,8 @@ export interface Selection {
   inverse?: Inverse;
 }
 
+export type Result = [selection: Selection, row: RecordedRow];
+
 /** The shown value is `product` divided by the measured one. */
 export interface Inverse {
   unit: string;
@@ -36,7 +38,6 @@ const FRAME_RATE: Inverse = { unit: "/s", product: 2 ** 15 * 1000 };
 const IPC = "Bun's IPC";
 const MAPPED = "a mapped file";
 const WORKER = "Bun's Worker";
-const ON_NODE = "On Node.js";
 
 const ONE_TASK: Selection = {
   label: "One empty task at a time, with `pool.run`",
@@ -77,7 +78,7 @@ const HEADLINES: readonly Headline[] = [
   },
   { label: "Send 1 KiB to another process", bench: "peers", what: "1 KiB", peers: IPC_AND_FILE },
   {
-    label: "Change one of 500,000 records",
+    label: "Change one of a SharedMap's 500,000 records",
     bench: "everyday:update",
     what: "update one of 500,000 records, Bun",
     peers: REDIS_AND_LMDB,
@@ -85,6 +86,25 @@ const HEADLINES: readonly Headline[] = [
 ];
 
 type Runtime = "Bun" | "Node.js";
+
+/** Labels results as those of Node.js. All others are Bun's. */
+function onNode(...selections: Selection[]): Selection[] {
+  return selections.map(selection => ({ ...selection, label: `Node.js: ${selection.label}` }));
+}
+
+function onBoth(select: (runtime: Runtime) => Selection[]): Selection[] {
+  return [...select("Bun"), ...onNode(...select("Node.js"))];
+}
+
+/** Selects a row whose name ends with the runtime. */
+function ofRuntime(runtime: Runtime, label: string, bench: string, what: string, peer: string): Selection {
+  return { label, bench, what: `${what}, ${runtime}`, peer };
+}
+
+/** Adds the comparison with Redis, which is measured only on Bun. */
+function withRedis(runtime: Runtime, selection: Selection): Selection[] {
+  return runtime === "Bun" ? [selection, { ...selection, peer: "Redis" }] : [selection];
+}
 
 /** Selects a row of new stores and new processes. */
 function firstUse(label: string, variant: string, what: string): Selection {
@@ -118,41 +138,66 @@ function frames(runtime: Runtime): Selection[] {
   ];
 }
 
-/** Selects the rows of ordinary records, which are measured on both runtimes. Their names end with the runtime. */
-function records(runtime: Runtime): Selection[] {
-  const row = (label: string, bench: string, what: string, peer: string) => ({
-    label,
-    bench,
-    what: `${what}, ${runtime}`,
-    peer,
-  });
-  const change = row("Change one of 500,000 records", "everyday:update", "update one of 500,000 records", "lmdb");
-  const hit = row("Cache hit, one of 50,000 records", "everyday:read", "cache.get of one of 50,000 records", "lmdb");
-  const withRedis = (selection: Selection) => (runtime === "Bun" ? [{ ...selection, peer: "Redis" }] : []);
+/** Selects the rows of single records of real data sets: read by key, decoded, and passed to another process. */
+function realRecords(runtime: Runtime): Selection[] {
+  const row = (way: string, label: string, what: string, peer: string) =>
+    ofRuntime(runtime, label, `records:${way}`, what, peer);
+  const pass = (what: string) => row("pass", `Pass ${what}`, what, "the same as JSON");
   return [
-    change,
-    ...withRedis(change),
-    ...[2, 20, 200].map(kb =>
-      row(`Change a record of ${kb} KB in a map of 40 MB`, "everyday:large", `update a record of ${kb} KB`, "lmdb"),
+    ...["a session", "a movie", "a webhook"].flatMap(record => [
+      {
+        ...row("read", `Read ${record} by name, with \`store.peek\``, `peek of ${record} by name`, "lmdb"),
+        isInReadme: record === "a movie",
+      },
+      row("read", `Read ${record} from a cache`, `cache.get of ${record}`, "lmdb"),
+    ]),
+    ...["a flight", "a session", "a movie", "a GeoJSON feature", "a webhook"].map(record =>
+      row("decode", `Decode ${record}`, `decode ${record}`, "msgpackr"),
     ),
-    ...["a name for each", "SharedMap, update", "SharedMap, updateAsync"].flatMap(way =>
-      ["one process", "four processes"].map(processes =>
-        row(
-          `Change one of 200,000 records: ${way}, ${processes}`,
-          "writers",
-          `update one of 200,000 records, ${way}, ${processes}`,
-          "lmdb",
-        ),
-      ),
-    ),
-    hit,
-    ...withRedis(hit),
-    row("Encode a page of 50 records", "everyday:read", "encode a page of 50 records", "msgpackr, records"),
-    ...["5 nested records", "200 nested records", "20 records of one of 300 shapes"].map(message =>
-      row(`Encode ${message}`, "messages:encode", `encode, ${message}`, "msgpackr"),
-    ),
-    row("Load a cache of 500,000 records", "restart", "load a cache of 500,000 records", "Redis"),
+    ...["a movie", "a webhook"].flatMap(record => [
+      pass(`${record} as a task's argument`),
+      pass(`${record} through a channel`),
+    ]),
   ];
+}
+
+/** Selects the rows that change one record: under a name of its own, and in a SharedMap. */
+function updates(runtime: Runtime): Selection[] {
+  const row = (label: string, bench: string, what: string) => ofRuntime(runtime, label, bench, what, "lmdb");
+  const writers = (label: string, way: string) =>
+    ["one process", "four processes"].map(processes =>
+      row(`${label}, ${processes}`, "writers", `update one of 200,000 records, ${way}, ${processes}`),
+    );
+  const [alone, together] = writers("Change one of 200,000 named records", "a name for each");
+  return [
+    { ...alone!, isInReadme: runtime === "Bun" },
+    together!,
+    ...["update", "updateAsync"].flatMap(method =>
+      writers(`The same in a SharedMap, with \`${method}\``, `SharedMap, ${method}`),
+    ),
+    ...withRedis(
+      runtime,
+      row("Change one of a SharedMap's 500,000 records", "everyday:update", "update one of 500,000 records"),
+    ),
+    ...[2, 20, 200].map(kb =>
+      row(`Change a record of ${kb} KB in a SharedMap of 40 MB`, "everyday:large", `update a record of ${kb} KB`),
+    ),
+  ];
+}
+
+function encoding(runtime: Runtime): Selection[] {
+  const row = (bench: string, what: string, message: string, peer: string) =>
+    ofRuntime(runtime, `Encode ${message}`, bench, `${what} ${message}`, peer);
+  return [
+    row("everyday:read", "encode", "a page of 50 records", "msgpackr, records"),
+    ...["a webhook", "5 nested records", "200 nested records", "20 records of one of 300 shapes"].map(message =>
+      row("messages:encode", "encode,", message, "msgpackr"),
+    ),
+  ];
+}
+
+function batches(label: string, what: string, peer = "a loop"): Selection {
+  return { label, bench: "tasks-batches", what, peer };
 }
 
 /** Selects a wide graph of tasks, and one in which each step waits for the last. */
@@ -166,10 +211,32 @@ function graphs(variant: "local" | "cluster"): Selection[] {
 }
 
 const RANDOM_READS = "get and 100,000 random reads";
+const SHARED_READ = "Read one of a SharedMap's 1,000,000 records";
 const HUGE_READ = "Get 256 MiB in huge pages, read 100,000 values";
 
-/** The tables of the page of results, by heading: the rows that help someone choose, and the worst losses. */
+/** The sections of the page of results, by heading: the rows that help someone choose, and the worst losses. */
 export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
+  "Real records": onBoth(realRecords),
+  "Whole jobs": [
+    { label: "Import 20 MB of CSV into a SharedMap, CPU time", bench: "csv", what: "import", peer: "papaparse" },
+    { label: "Build a SharedMap of 1,000,000 records", bench: "collections:products", what: "build", peer: "" },
+    ...onBoth(runtime =>
+      ["Save", "Load"].map(verb => {
+        const job = `${verb} a cache of 500,000 records`;
+        return ofRuntime(runtime, job, "restart", job.toLowerCase(), "Redis");
+      }),
+    ),
+    { label: "Start a process, put and peek", bench: "start-up", what: "a process that opens a store", peer: "lmdb" },
+    { label: "Start a pool and run one task", bench: "start-up", what: "from a process's start", peer: "piscina" },
+    { label: "The same without the code cache", bench: "start-up", what: "a pool's first result", peer: "piscina" },
+    { label: "Recover 1,000,000 objects after a crash", bench: "recovery", what: "recovery of 1,000,000" },
+    batches("Batches of 1 MiB through a task and a group of actors, ten times the store", "a task and a group"),
+    ...["256 B", "1 MiB"].map(size => batches(`Batches of ${size} through two actors`, `batches of ${size}`)),
+    batches("Uneven batches through 16 actors, in order", "uneven batches", "an ideal"),
+    { label: "`pool.map` over 3,000,000 flights", bench: "tasks-map", what: "map over 200", peer: "two threads" },
+    { label: "The same, already in the store", bench: "tasks-map", what: "map over refs", peer: "two threads" },
+  ],
+  Updates: onBoth(updates),
   Objects: [
     { ...firstUse(HUGE_READ, "read", `${RANDOM_READS}, Bun`), isInReadme: true },
     {
@@ -179,19 +246,33 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
     firstUse("Put 256 MiB", "read", "the first put of 256 MiB, Bun"),
     ...[MAPPED, IPC, "Redis", "LMDB"].map(peer => send("64 MiB", peer)),
     ...[IPC, "Redis"].map(peer => send("1 KiB", peer)),
-    { label: "SharedMap: read one of 1,000,000 records", bench: "collections:products", what: "one record", peer: "" },
-    ...records("Bun"),
-    { label: "Start a process, put and peek", bench: "start-up", what: "a process that opens a store", peer: "lmdb" },
-    { label: "Recover 1,000,000 objects after a crash", bench: "recovery", what: "recovery of 1,000,000" },
+    { label: SHARED_READ, bench: "collections:products", what: "one record", peer: "" },
+    ...onNode(
+      firstUse(HUGE_READ, "read", `${RANDOM_READS}, Node.js`),
+      { label: SHARED_READ, bench: "node", what: "one record", peer: "lmdb", isInReadme: true },
+      { label: "Private memory that reading them adds to a process", bench: "node", what: "private memory" },
+    ),
   ],
   "Streams of frames": [
-    ...frames("Bun"),
+    ...onBoth(frames),
     {
       ...firstUse("Frames of 64 KiB through a channel", "stream", "2 GiB in frames of 64 KiB, Bun"),
       inverse: FRAME_RATE,
     },
   ],
   "Caches, channels and locks": [
+    ...onBoth(runtime =>
+      withRedis(
+        runtime,
+        ofRuntime(
+          runtime,
+          "Cache hit, one of 50,000 records",
+          "everyday:read",
+          "cache.get of one of 50,000 records",
+          "lmdb",
+        ),
+      ),
+    ),
     {
       label: "Cache hit, one key, decoded each time",
       bench: "patterns-cache",
@@ -207,6 +288,9 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       peer: "lru-cache",
       inverse: PER_CALL,
     },
+    ...["ioredis, one", "ioredis, pipelines"].flatMap(peer =>
+      onNode({ label: "Cache hit, one key, decoded each time", bench: "node", what: "cache hit", peer }),
+    ),
     { label: "Channel, 1 KiB messages", bench: "patterns-channel", what: "channel, 1 KiB, one at a time", peer: IPC },
     {
       label: "A message to a process that reads 10,000 channels",
@@ -238,7 +322,12 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       peer,
     })),
     ...["piscina", WORKER, "BullMQ"].map(peer => ({ ...ONE_TASK, peer })),
-    { label: "The same through a server", bench: "tasks-calls", what: "null task in a server's", peer: "an embedded" },
+    {
+      label: "One empty task at a time, through a server",
+      bench: "tasks-calls",
+      what: "null task in a server's",
+      peer: "an embedded",
+    },
     { label: "Actor calls, one at a time", bench: "tasks-calls", what: "actor call, one", peer: "one Worker" },
     {
       label: "Send 100 MB to a task and back",
@@ -248,23 +337,6 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       isInReadme: true,
     },
     ...graphs("local"),
-    { label: "Start a pool and run one task", bench: "start-up", what: "from a process's start", peer: "piscina" },
-    { label: "The same without the code cache", bench: "start-up", what: "a pool's first result", peer: "piscina" },
-  ],
-  [ON_NODE]: [
-    firstUse(HUGE_READ, "read", `${RANDOM_READS}, Node.js`),
-    { label: "Read one of 1,000,000 records", bench: "node", what: "one record", peer: "lmdb", isInReadme: true },
-    { label: "Private memory that reading them adds to a process", bench: "node", what: "private memory" },
-    { label: "Cache hit, one key, decoded each time", bench: "node", what: "cache hit", peer: "ioredis, one" },
-    { label: "Cache hit, one key, decoded each time", bench: "node", what: "cache hit", peer: "ioredis, pipelines" },
-    ...records("Node.js"),
-    {
-      label: "Encode 20 nested records in a process without a store",
-      bench: "messages:alone",
-      what: "encode without a store, 20 nested records",
-      peer: "msgpackr",
-    },
-    ...frames("Node.js"),
   ],
   Cluster: [
     {
@@ -290,7 +362,18 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
     },
     ...graphs("cluster"),
   ],
+  "Encoding messages": [
+    ...onBoth(encoding),
+    ...onNode({
+      label: "Encode 20 nested records in a process without a store",
+      bench: "messages:alone",
+      what: "encode without a store, 20 nested records",
+      peer: "msgpackr",
+    }),
+  ],
 };
+
+const SELECTIONS = Object.values(SECTIONS).flat();
 
 /** The rows of the serialization table: each benchmark with a description of its data. */
 export const CODEC_SETS: Readonly<Record<string, string>> = {
@@ -304,8 +387,7 @@ export const CODEC_JSON = "codec-json";
 
 /** The benchmarks that the documentation shows. */
 export function publishedBenches(): string[] {
-  const selected = Object.values(SECTIONS).flatMap(section => section.map(({ bench }) => bench));
-  return [...new Set([...selected, ...Object.keys(CODEC_SETS), CODEC_JSON])];
+  return [...new Set([...SELECTIONS.map(({ bench }) => bench), ...Object.keys(CODEC_SETS), CODEC_JSON])];
 }
 
 /** Finds the selected row. A row whose peer was not measured does not count. */
@@ -317,9 +399,8 @@ export function findRow(rows: readonly RecordedRow[], { bench, what, peer }: Sel
 
 /** Describes the results that the documentation would show, but the run lacks. */
 export function missingResults(rows: readonly RecordedRow[]): string[] {
-  const selections = Object.values(SECTIONS).flat();
   return [
-    ...selections.filter(selection => findRow(rows, selection) === undefined).map(describe),
+    ...SELECTIONS.filter(selection => findRow(rows, selection) === undefined).map(describe),
     ...[...Object.keys(CODEC_SETS), CODEC_JSON].filter(bench => !rows.some(row => row.bench === bench)),
   ];
 }
@@ -334,7 +415,7 @@ export function memoryRows(rows: readonly RecordedRow[]): { reader: RecordedRow;
 }
 
 /** The results of the README's chart: two for each job, which share Plasmid's measurement. @throws if the run lacks one */
-export function headlineRows(rows: readonly RecordedRow[]): [Selection, RecordedRow][][] {
+export function headlineRows(rows: readonly RecordedRow[]): Result[][] {
   return HEADLINES.map(({ peers, ...job }) =>
     peers.map(([peer, peerLabel]) => {
       const selection = { ...job, peer, peerLabel };
@@ -344,20 +425,11 @@ export function headlineRows(rows: readonly RecordedRow[]): [Selection, Recorded
 }
 
 /** The results of the README's table. Those that the run lacks are left out. */
-export function readmeRows(rows: readonly RecordedRow[]): [Selection, RecordedRow][] {
-  return withoutHeadings().flatMap(selection => {
+export function readmeRows(rows: readonly RecordedRow[]): Result[] {
+  return SELECTIONS.flatMap(selection => {
     const row = selection.isInReadme ? findRow(rows, selection) : undefined;
     return row === undefined ? [] : [[selection, row]];
   });
-}
-
-/** All selections, with labels that name Node.js where the heading did. */
-function withoutHeadings(): Selection[] {
-  return Object.entries(SECTIONS).flatMap(([heading, section]) =>
-    section.map(selection =>
-      heading === ON_NODE ? { ...selection, label: `Node.js: ${selection.label}` } : selection,
-    ),
-  );
 }
 
 function requireRow(rows: readonly RecordedRow[], selection: Selection): RecordedRow {

@@ -71,6 +71,19 @@ describe("the documented results", () => {
     expect(text).toContain("|  |  | ioredis, pipelines: 1.30 µs | 2.0× faster |  |");
   });
 
+  test("lead with real records and whole jobs, and list limits apart from peers", () => {
+    const against = (what: string) => ({ limit: { what, measured: exactly(1) } });
+    const rows = [
+      ...selected,
+      row("tasks-batches", "uneven batches in order", against("an ideal scheduler")),
+      row("csv", "import 20 MB of CSV", against("papaparse")),
+      row("records:read", "peek of a movie by name, Node.js", against("lmdb")),
+    ];
+    expect(figuresOf({ ...recording, rows })).toMatch(
+      /^## Real records\n.*Node\.js: Read a movie.*## Whole jobs\n.*\| Peer \|.*papaparse.*\| Limit \|.*an ideal.*## Objects/s,
+    );
+  });
+
   test("claim no difference if the rounds and the medians disagree on its direction", () => {
     expect(figuresOf({ ...recording, rows: [{ ...selected[0]!, ratio: exactly(0.8) }] })).toContain("| same speed |");
   });
