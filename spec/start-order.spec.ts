@@ -32,7 +32,7 @@ const LISTENING = `${show("server.log")}\nlistening on …`;
 
 test("the README's reader may start before its writer", async () => {
   const reader = "$ echo started; bun reader.ts > out 2>&1; exec sleep 600 &\nstarted";
-  await run("README.md", "reader.ts", [reader, AWAIT_STORE, "$ bun writer.ts", `${show("out")}\n100000 8.5`]);
+  await run("README.md", "reader.ts", [reader, AWAIT_STORE, "$ bun writer.ts", `${show("out")}\nEUR 8.5`]);
 }, 120_000);
 
 test("the tutorial's first server may start before the loader", async () => {

@@ -28,7 +28,7 @@ import { examplesOf, snippetsOf, tour, withoutBun } from "../support/snippets.ts
 import { environmentWithoutBun } from "../support/without-bun.ts";
 
 const TIMEOUT_MS = 240_000;
-const READ = "100000 8.5\n";
+const READ = "EUR 8.5\n";
 
 const node = await installNode();
 const bun = process.execPath;

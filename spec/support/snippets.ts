@@ -177,6 +177,6 @@ export function tour(edit = (markdown: string) => markdown): Example {
 
 /** The same files as modules of one process, for stores that other processes cannot open. */
 export function tourInOneProcess(): Example {
-  const program = 'await import("./writer.ts");\nawait import("./reader.ts"); // => 100000 8.5';
+  const program = 'await import("./writer.ts");\nawait import("./reader.ts"); // => EUR 8.5';
   return tour(markdown => markdown.replace(/```console\n.*?```/s, `\`\`\`ts\n${program}\n\`\`\``));
 }
