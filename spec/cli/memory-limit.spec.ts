@@ -48,7 +48,7 @@ test("by default, put accepts word counts, which take 35 times their size, and s
 test("a row of 30 MB is refused for its width, within 128 MiB", async () => {
   const put = ["put", "a", "--csv", "--store", freshStore().name, "--max-expansion", "1"];
   for (const [header, cause] of [
-    ["a,b\n", "the header names 2 columns"],
+    ["a,b\n", "line 2: the row has more than the limit of 1048576 cells"],
     ["", "more than the limit of 1048576 cells"],
   ] as const)
     expect((await run(put, Bun.gzipSync(header + "12,".repeat(10_000_000)))).err).toContain(cause);

@@ -75,7 +75,9 @@ test("rows and lines may span chunks, and keep their numbers", async () => {
   const long = "é".repeat(50_000);
   const csv = `a,n\r\n${`"""${long}\r\n",1\r\n`.repeat(2)}`;
   expect(await read(csv)).toEqual(Array(2).fill({ a: `"${long}\n`, n: "1" }));
-  await expect(read(`${csv}\r\nb,c`, typed("n:number"))).rejects.toThrow('line 7, column "n": "c" is not a number');
+  await expect(read(`${csv}\r\nb,1\nb,2\nb,c`, typed("n:number"))).rejects.toThrow(
+    'line 9, column "n": "c" is not a number',
+  );
   expect(await read(`\ufeff007\r\n \n${long}\r"a", b `, { format: "lines" })).toEqual(["007", long, '"a", b']);
 });
 
@@ -173,7 +175,7 @@ test.each<Case>([
   [
     "a,n\nb,1\nTotal,1\n",
     {},
-    "line 3: the last row",
+    'line 3: the row has "Total"',
     HEADER,
     [
       { a: "b", n: "1" },
@@ -275,7 +277,7 @@ test.each<Case>([
   [
     "k,n\nx,EUR\na,1\n",
     KEYED,
-    'line 2: the row has "EUR"',
+    "add --skip-line 2 for a second header or units",
     HEADER,
     [
       ["x", { k: "x", n: "EUR" }],
@@ -332,9 +334,9 @@ test.each<Case>([
   ["Source: A,B\nk,v\na,b\n", {}, "like a title: add --skip-line 1", skip("1"), [{ k: "a", v: "b" }]],
   ["Staff\nk;v\na;b\n", { ragged: true }, "like a title: add --skip-line 1", skip("1"), [{ k: "a", v: "b" }]],
   ["Staff,\n,\na,1\n", NO_HEADER, "like a title: add --skip-line 1", skip("1"), [{ _1: "a", _2: "1" }]],
-  ["By Ann,2024,x\nRank,2023,2024\n1,5,6", {}, "resembles data", skip("1"), [{ Rank: "1", 2023: "5", 2024: "6" }]],
+  ["By Ann,2024,x\nRank,2023,2024\n1,5,6", {}, "1 for a title", skip("1"), [{ Rank: "1", 2023: "5", 2024: "6" }]],
   ['k,Q1\nName,"Your\nage?"\na,7\n', {}, "add --skip-line 2 for a second header", skip("2"), [{ k: "a", Q1: "7" }]],
-  ['k,Q\nName,Age?\nid,"{""Id"":""Q""}"\na,7', KEYED, "--skip-line 2-3,", skip("2-3"), [["a", { k: "a", Q: "7" }]]],
+  ['k,Q\nName,Age?\nid,"{""Id"":""Q""}"\na,7', KEYED, "--skip-line 2-3 ", skip("2-3"), [["a", { k: "a", Q: "7" }]]],
   ["Q,Q\nAge,Size\n7,8\n", {}, "add --skip-line 2 for", { ...HEADER, ...skip("2") }, [{ Q: "7", Q_1: "8" }]],
   ["k,Q\n,Response\na,red\n", KEYED, "add --skip-line 2,", skip("2"), [["a", { k: "a", Q: "red" }]]],
   ["# Saved today, by Ann\nk,n\na,1\n", {}, "--skip-line 1 for a title", skip("1"), [{ k: "a", n: "1" }]],
@@ -344,13 +346,13 @@ test.each<Case>([
   ["k,n\na,1\n,\nUpdated:,May\nBy:,Ann\n", {}, "a note: add --skip-line 4-5,", skip("4-5"), [{ k: "a", n: "1" }]],
   ["k,n\na,1\nTotal,1\n", {}, "add --skip-line 3,", skip("3"), [{ k: "a", n: "1" }]],
   [
-    "k,n\na,1\n\nb,\n",
+    "k,n\na,1\n\nBy Ann,\n",
     {},
-    "like a note: add --skip-line 4, or --header",
+    "a note: add --skip-line 4, or --header",
     HEADER,
     [
       { k: "a", n: "1" },
-      { k: "b", n: "" },
+      { k: "By Ann", n: "" },
     ],
   ],
   ["1\n2\n", SET, "--no-header", NO_HEADER, ["1", "2"]],
@@ -386,7 +388,7 @@ test.each<[footer: string, lines: string]>([
   const table = "k,n\na,1\n";
   const requests = [{}, KEYED, { ...KEYED, ...HEADER }, { as: "map", ...HEADER }, { ragged: true }, typed("n:number")];
   for (const request of [...requests, NO_HEADER] as Request[]) {
-    await expect(read(table + footer, request)).rejects.toThrow(`like a note: add --skip-line ${lines},`);
+    await expect(read(table + footer, request)).rejects.toThrow(`a note: add --skip-line ${lines},`);
     expect(await read(table + footer, { ...request, ...skip(lines) })).toEqual(await read(table, request));
   }
 });
@@ -401,9 +403,66 @@ test.each([
   "k,n\nThis is one sentence.,1\nAnd this is another.,\n",
   "k,n\na,1\nSmith and Sons Holding Inc.,2\n",
   "k,n\na,1\nSmith and Sons Holding Inc.,\nb,2\n",
-  "k,n\na,1\n\nb:,2\nc,3\n",
+  "k,n\na,1\n\nb:,2\nc,3\nd,4\n",
 ])("a record that has a sentence or a colon is no note: %j", async input => {
   expect(await read(input)).toHaveLength(input.trim().split(/\n+/).length - 1);
+});
+
+test.each([
+  "1,Ann,pending,30\n2,Bob,2024-01-02,41\n3,Cy,2024-02-03,25\n",
+  "907,Ann,pending\n12,Bob,2024-01-02\n",
+  "Ann,pending,0\nBob,2024-01-02,1250.50\n",
+  "Ann,pending,1990\nBob,2024-01-02,1985\n",
+  "Ann,pending,30,45\nBob,2024-01-02,41,38\n",
+  "Ann,pending,30,170,5000\nBob,2024-01-02,41,181,4200\n",
+  "Ann,2023,2024\n",
+  "Ann,1901-02-03,1980-04-05\nBob,1820-01-02,1899-03-04\n",
+  "2024-01-01,closed\n2024-01-02,17\n",
+  "SKU-1,free\nSKU-2,5\n",
+  "Ann,active,pending\nBob,active,2024-01-02\n",
+  "a@b.c,never\nd@e.f,2024-01-02\n",
+])("a word among values makes no header of a row that otherwise fits its columns: %j", async input => {
+  await expect(read(input)).rejects.toThrow(/line 1: the header resembles data.*--no-header/);
+});
+
+test.each([
+  "2024",
+  "2023,2024",
+  "2020,2015,2010",
+  "2024-01,2024-02",
+  "1/22/20,1/23/20",
+  "Jan,Feb",
+  "Q1 2024,Q2 2024",
+  "0,1,2",
+  "1,2",
+  "50,100",
+  "10,25,40",
+  "25%,50%,75%",
+  "0-14,15-64,65+",
+])("names that are labels leave the header alone: Country,Rank,%s", async names => {
+  const count = names.split(",").length;
+  const rows = ["Chile,1,2,1,50", "Peru,2,1500,31,7.5", "Cuba,3,2024,10,0"].map(row => row.split(",", 2 + count));
+  expect(await read(`Country,Rank,${names}\n${rows.join("\n")}`)).toHaveLength(3);
+});
+
+test.each([
+  ["name,n\nAnn,1\nBob,2\n", "Last updated,2024-01-01"],
+  ["name,n\nAnn,1\nBob,2\n", "Updated,2024-01-01\nVersion,3"],
+  ["name,city\nAnn,Rome\nBob,Oslo\n", "Last updated,2024-01-01"],
+  [`land,n\n${"Netherlands,1\n".repeat(8)}`, "Provisional,"],
+  ["name,city\nAnn,Rome\n", "Prepared by,Bob"],
+  ["name,joined\nAnn Lee,2023-05-01\n", "Last updated,2024-01-01"],
+  ["id,name,n\n1,Ann,2\n", "Draft,,"],
+  ["land,n\nChile,1\nCosta Rica,2\nPeru,3\n", "Health Office,"],
+  ["land,n\nChile,1\nPeru,3\n", "Provisional,\n\nAsk us for more,"],
+  ["name\nAnn\nBob\n", "Exported from the staff list"],
+  ["n\n1\n2\n", "provisional"],
+])("rows after an empty one are notes if they are unlike the records: %j, %j", async (table, notes) => {
+  for (const input of [table, table + table.replace(/.*\n/, "").repeat(5000)]) {
+    const first = input.split("\n").length + 1;
+    const lines = notes.includes("\n") ? `${first}-${first + notes.split("\n").length - 1}` : `${first}`;
+    await expect(read(`${input}\n${notes}`)).rejects.toThrow(`a note: add --skip-line ${lines},`);
+  }
 });
 
 test("one row that needs its quotes settles them for the rows before and after it", async () => {
@@ -452,6 +511,11 @@ test.each([
   "name,city\nAda,London\n",
   "Country,Rank,2023,2024\nChile,1,5.5,6\nPeru,n/a,4,5\n",
   "#,2023\n1,5\n",
+  "Country,2023,2024\nChile,5,6\n",
+  "id,name,city,age\n1,Ann,Rome,30\n\n2,Bob,,\n3,,,\n",
+  "name,city,age\nAnn,Rome,30\nBob,Oslo,41\n\nCarol,,\n",
+  "name,city\nAda,London\n\nMary Ann,New York\n",
+  'a\tb\tc\n"\t"\tx\t\n',
   "name,city\n\nAda,London\nBob,Rome\n",
   "name,city\n\nAda,London\n\nBob,\n",
   "name,city\nAda,London\n\nBob,\nCy,Rome\n",
@@ -523,7 +587,7 @@ test("rows, lines and errors don't depend on where the text is cut", async () =>
 });
 
 test.each<[string, string, string, number, Request]>([
-  ["line 2: the header names 2 columns, the row has at least", "a,b\n", "1,", 2 ** 16, {}],
+  ["line 2: the row has more than the limit of 1048576 cells", "a,b\n", "1,", 2 ** 21, {}],
   ["line 1: the row has more than the limit of 1048576 cells", "", "a,", 2 ** 21, {}],
   ["line 2: the row has more than the limit of 1048576 cells", "a,b\n", ",", 2 ** 20, {}],
   ["line 2: the row is longer than the limit of 268435456 characters", "a,b\n1,", "x", 2 ** 28, {}],

@@ -168,6 +168,7 @@ test("every kind of collection refuses an object that wraps the records", async 
     ["list", []],
     ["set", ["a", "b"]],
     ["map", [["a", 1]]],
+    ["map", []],
   ] as [CollectionRequest["as"], unknown[]][]) {
     await expect(read(page(records), { as })).rejects.toThrow("add --path results");
     expect((await read(page(records), { as, path: "results" })).members).toEqual(records);
@@ -175,7 +176,7 @@ test("every kind of collection refuses an object that wraps the records", async 
   expect((await read(page([{}]), { as: "list", format: "jsonLines" })).members).toHaveLength(1);
   expect((await read(page([{}]), { hasPath: true })).members).toHaveLength(2);
   expect((await read('{"id":1,"tags":["a"]}', { as: "list" })).members).toHaveLength(1);
-  for (const map of [{ a: [{}] }, { a: [{}], b: null }, { a: [{}], b: [], c: 1 }, { a: ["x"], b: 1 }])
+  for (const map of [{ a: [{}] }, { a: [{}], b: null }, { a: [{}], b: [], c: 1 }, { a: ["x"], b: 1 }, { a: [], b: 1 }])
     expect((await read(JSON.stringify(map), {})).members).toEqual(Object.entries(map));
 });
 

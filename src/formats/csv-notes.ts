@@ -1,114 +1,61 @@
-/** Recognizes the lines around a CSV table that are not part of it: titles, notes and totals. */
-import { showValue } from "../base/arguments.ts";
-import type { CsvOptions } from "./csv-dialect.ts";
-import { hasOnlyValues } from "./csv-header.ts";
-import { isFilled, type Row } from "./csv-rows.ts";
-import { fail } from "./members.ts";
+/** Recognizes the rows around a CSV table that are not part of it: titles, notes and totals. */
+import { type Cells, columnOf, isCaption, isMissing, kindOf, type Options, SAMPLE_SIZE } from "./csv-header.ts";
+import { type Row, trimmed } from "./csv-rows.ts";
 
 /** Matches the label that a spreadsheet gives a row of sums. */
-const TOTAL = /^\s*(?:(?:grand |sub)?totals?|sum|summe|gesamt)[\s:]*$/i;
-const NOTE = /^\s*(?:[*#]+ |©|(?:data |foot)?(?:sources?|notes?|quellen?|hinweise?) ?:)/i;
-/** A longer run of sparse rows is data. */
-const MAX_NOTE_ROWS = 1000;
+const TOTAL = /^(?:(?:grand |sub)?totals?|sum|summe|gesamt)[\s:]*$/i;
+const LABEL = /^(?:[*#]+ |©|(?:data |foot)?(?:sources?|notes?|quellen?|hinweise?) ?:)/i;
+const SENTENCE = /^(?:\S+ +){3}\S.*\.$/;
+/** Matches a phrase such as `Last updated`, but not a name such as `New York`. */
+const PHRASE = /:$|^\p{Lu}.* \p{Ll}/u;
+/** What tells styles of text apart: the number of words, their case, digits, and final punctuation. */
+const TRAITS = [/ /, / .* /, PHRASE, /\p{Ll}/u, /\d/, /[.:)]$/];
+/** Text may be this much longer than the other cells of its style. */
+const MAX_EXTRA_LENGTH = 4;
+/** After this many records with several cells, a row with only one is no record by chance. */
+const MIN_FULL_RECORDS = 8;
+/** How many of the last paragraphs are judged, and how many rows of each. */
+const MAX_JUDGED = 20;
 
-export function isLabelled({ cells }: Row): boolean {
-  return NOTE.test(cells.find(isFilled) ?? "");
+export function isLabelled(row: Row): boolean {
+  return LABEL.test(trimmed(row).find(Boolean) ?? "");
 }
 
-/** Whether a row fills at most half of the columns. A word after a comma and a space continues a sentence. */
-export function isSparse({ cells }: Row, width: number): boolean {
-  return 2 * cells.filter((cell, i) => isFilled(cell) && !(i > 0 && /^ \p{L}/u.test(cell))).length <= width;
+/** Returns the totals or notes that `rows` end with. Notes follow an empty row or a marker, and are unlike the records. */
+export function footerIn(rows: readonly Row[], options: Options): readonly Row[] {
+  const table = rows.map(trimmed);
+  const [total, label, sentence] = [TOTAL, LABEL, SENTENCE].map(mark => table.findIndex(([cell]) => mark.test(cell!)));
+  const isStart = (at: number) => rows[at]!.isApart || at === label || (at === sentence && isLone(table[at]!));
+  const starts = [...rows.keys().filter(at => at > 0 && isStart(at)), rows.length].slice(-MAX_JUDGED);
+  let end = starts[0]!;
+  for (const [i, start] of starts.slice(0, -1).entries()) {
+    const records = table.slice(Math.max(0, end - SAMPLE_SIZE), end);
+    const paragraph = table.slice(start, starts[i + 1]).slice(0, MAX_JUDGED);
+    // The empty row breaks a tie.
+    const votes =
+      2 * paragraph.filter(cells => isForeign(cells, records, options)).length + Number(rows[start]!.isApart);
+    if (votes <= paragraph.length) end = starts[i + 1]!;
+  }
+  const [name = "", ...sums] = table.at(-1)?.filter(cell => !isMissing(cell, options)) ?? [];
+  return rows.slice(total === end - 1 && end === rows.length && isCaption(name, sums, options) ? total : end);
 }
 
-/** Whether a row is sparse, or a caption with its value, as in `Last updated:,2024-05-01`. */
-function isLikeNote(row: Row, width: number): boolean {
-  return isSparse(row, width) || row.cells[0]!.trimEnd().endsWith(":");
+/** Whether at least half of a row's cells are unlike all that the `records` have in the same column. */
+function isForeign(cells: Cells, records: readonly Cells[], options: Options): boolean {
+  const filled = [...cells.entries().filter(([, cell]) => !isMissing(cell, options))];
+  const foreign = filled.filter(([i, cell]) => {
+    const column = columnOf(records, i, options);
+    const isAlike = (other: string) =>
+      i === 0 && PHRASE.test(cell) ? PHRASE.test(other) : kindOf(other) === kindOf(cell);
+    if (kindOf(cell) !== "text" || !isLone(cells)) return column.length > 0 && !column.some(isAlike);
+    // Text that is alone in its row has only its style to show.
+    const peers = column.filter(other => TRAITS.every(trait => trait.test(other) === trait.test(cell)));
+    const isUsual = records.some(isLone) || (records.length < MIN_FULL_RECORDS && 2 * peers.length >= column.length);
+    return (!isUsual && !column.includes(cell)) || peers.every(other => cell.length > other.length + MAX_EXTRA_LENGTH);
+  });
+  return LABEL.test(cells[0]!) || 2 * foreign.length >= Math.max(1, filled.length);
 }
 
-/** Whether the first cell has four words or more, and ends with a period. */
-function startsWithSentence({ cells: [cell] }: Row): boolean {
-  return cell!.endsWith(".") && /^(?:\S+ +){3}/.test(cell!);
-}
-
-/** Formats the option that skips the rows from `first` to `last`. */
-export function skipOption({ option }: CsvOptions, first: Pick<Row, "line">, last = first): string {
-  return option("skip-line", first.line === last.line ? `${first.line}` : `${first.line}-${last.line}`);
-}
-
-/** Holds back rows that may be notes until a record follows them, and refuses notes and totals at the end. */
-export class Footer {
-  #notes: Row[] = [];
-  /** Whether a record has followed an empty row, which shows that those don't end this table. */
-  #hasGaps = false;
-  #first: Row | undefined;
-  /** The latest record, if no other before it starts with a label such as Total. Null once a record has followed one. */
-  #total: Row | null | undefined;
-
-  /** @param mayConfirm whether the option `header` confirms doubtful rows. It doesn't if every import needs it. */
-  constructor(
-    readonly options: CsvOptions,
-    readonly mayConfirm: boolean,
-  ) {}
-
-  /** Returns the rows, also earlier ones, that have turned out to be records. @throws RecordError */
-  recordsIn(rows: readonly Row[], width: number): Row[] {
-    const records: Row[] = [];
-    for (const row of rows) {
-      if (this.#mayBeNote(row, width) && this.#notes.length < MAX_NOTE_ROWS) {
-        this.#notes.push(row);
-        continue;
-      }
-      if (this.#notes.length > 0) {
-        if (this.#isCertain()) this.#failNotes();
-        this.#hasGaps ||= this.#notes[0]!.isApart;
-        records.push(...this.#notes.splice(0));
-      }
-      records.push(row);
-      this.#first ??= row;
-      this.#hasGaps ||= row.isApart;
-      if (this.#total !== undefined) this.#total = null;
-      else if (TOTAL.test(row.cells[0]!)) this.#total = row;
-    }
-    return records;
-  }
-
-  /** @throws RecordError if the last rows are notes or totals */
-  end(): void {
-    const { options } = this;
-    if (this.#notes.length > 0) this.#failNotes();
-    if (!this.#total || options.header !== undefined) return;
-    const [label, ...others] = this.#total.cells.map(cell => cell.trim());
-    const advice = `add ${skipOption(options, this.#total)}, or ${options.option("header")} if it is a record`;
-    if (hasOnlyValues(others, options))
-      fail(this.#total, `the last row starts with ${showValue(label)}, like a row of totals: ${advice}`);
-  }
-
-  #mayBeNote(row: Row, width: number): boolean {
-    const { header } = this.options;
-    if (this.#notes.length > 0) return isLabelled(row) || isLikeNote(row, width);
-    if (!row.isApart)
-      return header === undefined && (NOTE.test(row.cells[0]!) || this.#isProse(row)) && isSparse(row, width);
-    if (isLabelled(row)) return true;
-    const isDense = this.#first !== undefined && !isSparse(this.#first, width);
-    return isDense && !this.#hasGaps && !(header && this.mayConfirm) && isLikeNote(row, width);
-  }
-
-  /** Whether a row is only a sentence, in a column that has none in the first record. */
-  #isProse(row: Row): boolean {
-    const first = this.#first;
-    return startsWithSentence(row) && !row.cells.slice(1).some(isFilled) && !!first && !startsWithSentence(first);
-  }
-
-  #isCertain(): boolean {
-    return this.#notes[0]!.isApart && isLabelled(this.#notes[0]!);
-  }
-
-  #failNotes(): never {
-    const { options } = this;
-    const first = this.#notes[0]!;
-    const isOptional = !first.isApart || (this.mayConfirm && options.header === undefined && !this.#isCertain());
-    const keep = isOptional ? options.option("header") : "remove the empty row above it";
-    const advice = `add ${skipOption(options, first, this.#notes.at(-1))}, or ${keep} if it is a record`;
-    fail(first, `the row has ${showValue(first.cells.find(isFilled))} after the records, like a note: ${advice}`);
-  }
+function isLone(cells: Cells): boolean {
+  return cells.filter(Boolean).length === 1;
 }

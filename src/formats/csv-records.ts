@@ -5,9 +5,9 @@ import { SharedMap } from "../collections/index.ts";
 import { uniqueNames } from "./cells.ts";
 import { Column, columnsOf } from "./csv-columns.ts";
 import { type CsvOptions, type Dialect, dialectOf } from "./csv-dialect.ts";
-import { dataIn, isHeader, lastHeaderIn, MAX_TITLE_LINES, SAMPLE_SIZE, unitIn } from "./csv-header.ts";
-import { Footer, isLabelled, isSparse, skipOption } from "./csv-notes.ts";
-import { isFilled, type Row, RowReader } from "./csv-rows.ts";
+import { type Cells, dataIn, isHeader, lastHeaderIn, MAX_TITLE_LINES, SAMPLE_SIZE } from "./csv-header.ts";
+import { footerIn, isLabelled } from "./csv-notes.ts";
+import { isFilled, type Row, RowReader, trimmed } from "./csv-rows.ts";
 import { keyMatcher } from "./entry.ts";
 import { setOwn } from "./json-parser.ts";
 import { type InputRecord, listFields, RecordError } from "./json-records.ts";
@@ -17,11 +17,13 @@ import { fail } from "./members.ts";
 const BATCH_LENGTH = 8192;
 /** Characters in the first batch, whose rows are compared with the header. */
 const FIRST_BATCH_LENGTH = 32_768;
+/** How many rows of units or descriptions may follow a header. */
+const MAX_CAPTION_ROWS = 3;
+const MAX_NOTE_ROWS = 1000;
 
 export class CsvReader {
   readonly #options: CsvOptions;
   readonly #dialect: Dialect;
-  readonly #declared: [name: string, type: string][];
   readonly #types: ReadonlyMap<string, string>;
   /** The columns that the options name. */
   readonly #named: string[];
@@ -32,26 +34,21 @@ export class CsvReader {
   #names: string[] = [];
   readonly #columns: Column[] = [];
   #keyIndex = -1;
-  /** Whether the next record could show that the header has no cell for a column of row names. */
-  #mayLackName = false;
+  /** The latest records, which the last rows are compared with. */
+  #recent: Row[] = [];
   /** The first row that would also be valid if its quotes were text. Null once quotes are known to be in use. */
   #quoteDoubt: Row | null | undefined;
-  readonly #footer: Footer;
 
   constructor(head: string, options: CsvOptions) {
     const { as, key, header } = options;
     this.#options = options;
-    this.#declared = columnsOf(options);
-    this.#types = new Map(this.#declared);
+    this.#types = new Map(columnsOf(options));
     this.#named = [key ?? [], ...this.#types.keys().filter(name => name !== "")].flat();
     this.#nulls = new Set(options.nulls?.map(text => text.trim()));
     this.#width = as === "set" ? 1 : as === "map" && key === undefined ? 2 : undefined;
-    this.#footer = new Footer(options, this.#width === undefined);
     if (options.quotes !== undefined) this.#quoteDoubt = null;
-    this.#dialect =
-      header === false
-        ? dialectOf(head, [], this.#declared.length || this.#width, options)
-        : dialectOf(head, this.#named, this.#width, options);
+    const width = (header === false && columnsOf(options).length) || this.#width;
+    this.#dialect = dialectOf(head, header === false ? [] : this.#named, width, options);
   }
 
   /** Yields an object for each row. A set gets the only cell instead, and a map without a key field both cells. */
@@ -66,21 +63,13 @@ export class CsvReader {
         const piece = text.slice(at, at + BATCH_LENGTH);
         rows = rows.concat(reader.read(piece));
         taken += piece.length;
-        if (taken < FIRST_BATCH_LENGTH) continue;
-        yield this.#recordsOf(rows);
-        rows = [];
+        if (taken >= FIRST_BATCH_LENGTH) yield this.#recordsOf(rows, false);
       }
       skipped = Math.max(0, skipped - text.length);
-      // Don't wait for the end of a row that is already too wide, even with a column of row names.
-      const { cells, line } = reader.row;
-      const isWide = this.#names.length > 0 && cells.length > this.#names.length + 1 && isFilled(cells.at(-1)!);
-      if (isWide && !this.#options.ragged && !this.#dialect.isSkipped?.(line))
-        this.#failWidth(reader.row, `at least ${cells.length}`);
     }
-    yield this.#recordsOf(rows.concat(reader.end()));
+    yield this.#recordsOf(rows.concat(reader.end()), true);
     if (this.#quoteDoubt) this.#failQuotes(this.#quoteDoubt);
     for (const { ambiguity } of this.#columns) if (ambiguity) throw ambiguity;
-    this.#footer.end();
   }
 
   /** @throws RecordError if a column without a declared type would put strings among values of other types in `old` */
@@ -118,44 +107,62 @@ export class CsvReader {
   /** Formats the whole option `columns` with these types, because without a header it must list every column. */
   #columnsWith(changes: readonly (readonly [name: string, type: string])[]): string {
     const { header, option } = this.#options;
-    const names = header === false ? this.#columns.map(({ name }) => name) : this.#declared.map(([name]) => name);
+    const names = header === false ? this.#columns.map(({ name }) => name) : [...this.#types.keys()];
     const types = new Map([...names.map(name => [name, this.#types.get(name)] as const), ...changes]);
     return option("columns", [...types].map(([name, type]) => (type ? `${name}:${type}` : name)).join(","));
   }
 
-  #recordsOf(rows: Row[]): InputRecord[] {
+  /** Removes rows and converts them. Those that may be a footer stay until the end, so that its error comes first. */
+  #recordsOf(rows: Row[], isEnd: boolean): InputRecord[] {
+    const { header, option } = this.#options;
+    const ifRepeated = `add ${option("header")} to skip it, or ${option("no-header")} if it is data`;
     if (this.#names.length === 0 && rows.length > 0) {
-      if (this.#options.header === false) this.#nameColumns(rows[0]!, rows.slice(1));
+      if (header === false) this.#nameColumns(rows[0]!, rows.slice(1));
       else this.#readHeader(rows.shift()!, rows.slice(0, SAMPLE_SIZE));
     }
+    if (isEnd) this.#refuseFooter(footerIn([...this.#recent, ...rows], this.#options));
+    const held = rows.findIndex((row, at) => rows.length - at <= (row.isApart ? MAX_NOTE_ROWS : MAX_TITLE_LINES));
+    this.#recent = this.#recent.slice(-SAMPLE_SIZE);
     const records: InputRecord[] = [];
-    // In a file of one column, `""` is an empty cell. In any other, it is an empty row.
-    const filled = this.#names.length > 1 ? rows.filter(({ cells }) => cells.length > 1 || cells[0] !== "") : rows;
-    for (const row of this.#footer.recordsIn(filled, this.#names.length)) {
-      if (!this.#repeatsHeader(row)) records.push({ value: this.#valueOf(row), line: row.line });
-      this.#mayLackName = false;
+    for (const row of rows.splice(0, isEnd ? rows.length : held)) {
+      // In a file of one column, `""` is an empty cell. In any other, it is an empty row.
+      if (row.cells.length === 1 && row.cells[0] === "" && this.#names.length > 1) continue;
+      if (row.isApart && isLabelled(row)) this.#refuseFooter([row]);
+      if (header === false || !this.#equalsHeader(row)) records.push({ value: this.#valueOf(row), line: row.line });
+      else if (!header) fail(row, `the header is repeated: ${ifRepeated}`);
+      this.#recent.push(row);
     }
     return records;
   }
 
+  #refuseFooter([first, ...others]: readonly Row[]): void {
+    const { header, option } = this.#options;
+    if (first === undefined) return;
+    // The option confirms doubtful rows, but not after an empty row if every such import needs it anyway.
+    const isOptional = !first.isApart || (header !== false && this.#width === undefined && !isLabelled(first));
+    if (isOptional && header !== undefined) return;
+    const problem = `the row has ${showValue(first.cells.find(isFilled))} after the records, like a row of totals or a note`;
+    const keep = isOptional ? option("header") : "remove the empty row above it";
+    fail(first, `${problem}: add ${this.#skip(first.line, others.at(-1)?.line)}, or ${keep} if it is a record`);
+  }
+
   #nameColumns(first: Row, rows: readonly Row[]): void {
-    const { option } = this.#options;
-    this.#checkTitle(first, rows, false, "remove the empty row below it if it is a record");
-    const names = this.#declared.map(([name]) => name);
+    this.#checkTitle(first, rows);
+    const names = columnsOf(this.#options).map(([name]) => name);
     const count = this.#width ?? first.cells.length;
     this.#setNames(names.length > 0 ? names : Array.from({ length: count }, (_, i) => `_${i + 1}`));
-    this.#checkColumns(first, "the input", `. List all columns, in their order, with ${option("columns")}`);
+    this.#checkColumns(first, `List all columns, in their order, with ${this.#options.option("columns")}`);
   }
 
   #readHeader(row: Row, sample: readonly Row[]): void {
     const { header, option } = this.#options;
-    const names = row.cells.slice(0, row.cells.findLastIndex(isFilled) + 1).map(cell => cell.trim());
+    const names = trimmed(row).slice(0, row.cells.findLastIndex(isFilled) + 1);
     const choice = `add ${option("header")} if it is the header, or ${option("no-header")} if it is data`;
     // To name the column of row names confirms that the rows have one.
     const isOneShort = sample[0]?.cells.length === names.length + 1 && names[0] !== "" && !names.includes("_1");
     if (isOneShort && this.#named.includes("_1")) names.unshift("");
     this.#setNames(names);
-    const below = sample.map(({ cells }) => cells.map(cell => cell.trim()));
+    const below = sample.map(trimmed);
     // A row that is too wide or repeats the header has an error of its own, which says more.
     const isFaulty = sample.some(row => this.#widthOf(row) > names.length || this.#equalsHeader(row));
     const isInDoubt = !header && (!isFaulty || this.#options.ragged || this.#width !== undefined);
@@ -169,81 +176,67 @@ export class CsvReader {
       fail(row, `the column name ${name} is repeated: ${choice}. A header then gets the name ${unique}`);
     }
     const others = `If it is data, add ${option("no-header")} and list the names in ${option("columns")}`;
-    this.#checkColumns(
-      row,
-      "the header",
-      `. ${this.#titleAdvice()}. ${others}. If it is split wrongly, add ${option("delimiter")}`,
-    );
-    this.#mayLackName = row.cells.length === this.#names.length && this.#width === undefined;
+    this.#checkColumns(row, `${this.#titleAdvice()}. ${others}. If it is split wrongly, add ${option("delimiter")}`);
     if (row.quoted !== undefined) this.#quoteDoubt = null;
     if (!isInDoubt || this.#named.length > 0) return;
-    const isBare = names.length === 1 || this.#dialect.isSpaced;
-    if (!isHeader(names, below, this.#options))
-      this.#checkTitle(row, sample, isBare, `${option("header")} if it is the header`);
+    if (!isHeader(names, below, this.#options)) this.#checkTitle(row, sample);
     // A set or a map of pairs does not store the names, so a wrong guess would leave no trace.
     if (this.#width !== undefined) fail(row, `the row may be the header or data${listFields(names)}: ${choice}`);
     const data = dataIn(names, below, this.#options);
     if (data !== undefined) fail(row, `the header resembles data, because it has ${showValue(data)}: ${choice}`);
+    const unnamed = names.findIndex((name, i) => i > 0 && name === "" && below.some(cells => cells[i]));
+    const advice = `add ${option("header")} to name it "_${unnamed + 1}", and ${option("skip-line")} for any second header`;
+    if (unnamed > 0) fail(row, `a column without a name has cells: ${advice}. ${this.#titleAdvice()}`);
   }
 
-  /** @param isBare whether the row is one cell or one sentence, so that an empty row below it is evidence enough */
-  #checkTitle(row: Row, [next, third]: readonly Row[], isBare: boolean, otherwise: string): void {
-    const isHeading = this.#options.header !== false && (isLabelled(row) || this.#names.length === 1);
-    const isNote = isLabelled(row) || isSparse(row, next ? this.#widthOf(next) : 0);
-    if (next?.isApart && !third?.isApart ? isNote || isBare : isNote && isHeading)
-      fail(row, `the row looks like a title: add ${skipOption(this.#options, row)}, or ${otherwise}`);
+  #checkTitle(row: Row, [next, third]: readonly Row[]): void {
+    const { header, option } = this.#options;
+    const isNote = isLabelled(row) || 2 * row.cells.filter(isFilled).length <= (next ? this.#widthOf(next) : 0);
+    // For a header of one cell or one sentence, an empty row below it is evidence enough.
+    const isBare = header !== false && (this.#names.length === 1 || this.#dialect.isSpaced || isLabelled(row));
+    const keep = header === false ? "remove the empty row below it" : `add ${option("header")}`;
+    if (next?.isApart && !third?.isApart ? isNote || isBare : isNote && isBare)
+      fail(row, `the row looks like a title: add ${this.#skip(row.line)}, or ${keep} if it belongs to the table`);
   }
 
   /** Refuses rows after the first that may be the header, or belong to it. `table` has the cells of all of them. */
-  #checkSecondHeader(row: Row, sample: readonly Row[], table: readonly string[][]): void {
+  #checkSecondHeader(row: Row, sample: readonly Row[], table: readonly Cells[]): void {
     const options = this.#options;
-    const { option } = options;
-    const skip = (count: number) => `add ${skipOption(options, sample[0]!, sample[count - 1])}`;
-    const at = this.#named.length === 0 ? lastHeaderIn(table, options) : -1;
-    // A row that only repeats cells from above it is no other header.
-    if (at > 0 && table[at]!.some(name => name !== "" && !table.slice(0, at).some(cells => cells.includes(name)))) {
-      const { line } = sample[at - 1]!;
-      const advice = `add ${skipOption(options, row, { line: line - 1 })} for a title, or ${option("header")} if line ${line} is a record`;
-      fail(row, `the header may be this line or line ${line}: ${skip(at)} for a second header or units. Or ${advice}`);
-    }
-    const { count, unit } = unitIn(table.slice(1), i => !this.#types.get(this.#columns[i]?.name ?? ""), options) ?? {};
-    const problem = `the row has ${showValue(unit)} above the records, like a second header or a row of units`;
-    if (count) fail(sample[0]!, `${problem}: ${skip(count)}, or ${option("header")} if it is a record`);
+    // Units leave gaps, or are all dashes. A declared type settles what its column holds.
+    const isOpen = (i: number) => !this.#types.get(this.#columns[i]?.name ?? "");
+    const isUnderlined = /^[-,]{2,}$/.test(table[1]?.join() ?? "") && table[1]!.some((_, i) => isOpen(i));
+    const units = lastHeaderIn(table, options, (cells, i) => isOpen(i) && table.indexOf(cells) <= MAX_CAPTION_ROWS);
+    const hasNoGaps = (cells: Cells) => !cells.slice(1, cells.findLastIndex(isFilled)).includes("");
+    const other = this.#named.length === 0 ? lastHeaderIn(table, options, hasNoGaps) : -1;
+    const at = other > 0 ? other : Math.max(units, +isUnderlined);
+    // Values that only a few rows after an empty one have are notes.
+    if (at <= 0 || (sample[at]?.isApart && 2 * at >= sample.length)) return;
+    const { line } = sample[at - 1]!;
+    const title = other > 0 ? `, or add ${this.#skip(row.line, line - 1)} for a title` : "";
+    const advice = `add ${this.#skip(sample[0]!.line, line)} for a second header or units${title}, or ${options.option("header")} if line ${line} is a record`;
+    fail({ line }, `the row has ${showValue(table[at]!.find(isFilled))} above the records, like a header: ${advice}`);
   }
 
-  /** Databases write TSV without quoting, so its quotes may be text. A single column may only seem to be TSV. */
-  #isTabbed(): boolean {
-    return this.#dialect.delimiter === "\t" && (this.#names.length > 1 || this.#options.isTsv === true);
-  }
-
-  #setNames(names: string[]): void {
+  /** @param count the number of columns, which a ragged row may raise */
+  #setNames(names: string[], count = names.length): void {
+    const { key, option } = this.#options;
     this.#names = names;
-    this.#columns.length = 0;
-    this.#addColumns(names.length);
-    const { key } = this.#options;
-    this.#keyIndex = this.#width === undefined ? this.#columns.findIndex(({ name }) => name === key) : 0;
+    const unique = uniqueNames(Array.from({ length: count }, (_, i) => names[i] || `_${i + 1}`));
+    for (const name of unique.slice(this.#columns.length)) {
+      const asType = (type: string) => this.#columnsWith([[name, type]]);
+      const type = this.#types.get(name) || "string";
+      this.#columns.push(new Column(name, type, this.#dialect.hasDecimalPoint, option, asType));
+    }
+    this.#keyIndex = this.#width === undefined ? unique.indexOf(key!) : 0;
   }
 
-  #addColumns(count: number): void {
-    const names = uniqueNames(Array.from({ length: count }, (_, i) => this.#names[i] || `_${i + 1}`));
-    for (const name of names.slice(this.#columns.length))
-      this.#columns.push(
-        new Column(name, this.#types.get(name) || "string", this.#dialect.hasDecimalPoint, this.#options.option, type =>
-          this.#columnsWith([[name, type]]),
-        ),
-      );
-  }
-
-  #checkColumns(row: Row, subject: string, advice: string): void {
+  #checkColumns(row: Row, advice: string): void {
     const fields = this.#columns.map(({ name }) => name);
     const missing = this.#named.find(name => !fields.includes(name));
-    if (missing !== undefined)
-      fail(row, `${subject} has no column ${showValue(missing)}${listFields(fields)}${advice}`);
+    const rest = `${listFields(fields)}. ${advice}`;
+    if (missing !== undefined) fail(row, `the table has no column ${showValue(missing)}${rest}`);
     if (this.#width !== undefined && fields.length !== this.#width)
-      fail(
-        row,
-        `a set needs one column, and a map two or ${this.#options.option("key")}${listFields(fields)}${advice}`,
-      );
+      fail(row, `a set needs one column, and a map two or ${this.#options.option("key")}${rest}`);
   }
 
   #equalsHeader(row: Row): boolean {
@@ -254,14 +247,6 @@ export class CsvReader {
     return names.every((name, i) => name === cells[i]) && !cells.slice(names.length).some(isFilled);
   }
 
-  #repeatsHeader(row: Row): boolean {
-    const { header, option } = this.#options;
-    if (header === false || !this.#equalsHeader(row)) return false;
-    if (!header)
-      fail(row, `the header is repeated: add ${option("header")} to skip it, or ${option("no-header")} if it is data`);
-    return true;
-  }
-
   /** The number of cells, without the empty ones after the last column. */
   #widthOf({ cells }: Pick<Row, "cells">): number {
     const { length } = this.#names;
@@ -270,28 +255,17 @@ export class CsvReader {
 
   #valueOf(row: Row): unknown {
     const { cells } = row;
-    const { header, ragged, option } = this.#options;
     const names = this.#names;
     const count = this.#widthOf(row);
     // A set or a pair has no place for further cells.
-    if (count !== names.length && (!ragged || count > (this.#width ?? count))) this.#failWidth(row, cells.length);
-    if (count > this.#columns.length) this.#addColumns(count);
+    if (count !== names.length && (!this.#options.ragged || count > (this.#width ?? count))) this.#failWidth(row);
+    if (count > this.#columns.length) this.#setNames(names, count);
     if (this.#quoteDoubt !== null && row.quoted !== undefined) this.#checkQuotes(row);
     if (this.#width === 1) return this.#cellOf(row, 0);
     if (this.#width === 2) return [this.#cellOf(row, 0), count === 1 ? null : this.#cellOf(row, 1)];
     const record = {};
-    for (let i = 0; i < count; i++) {
-      if (!names[i]) {
-        if (cells[i] === "") continue;
-        // R and pandas leave the first column without a name.
-        if (i > 0 && i < names.length && header === undefined && this.#named.length === 0)
-          fail(
-            row,
-            `a column without a name has a cell: add ${option("header")} to name it "_${i + 1}", with ${skipOption(this.#options, row)} if this row is a second header. ${this.#titleAdvice()}`,
-          );
-      }
-      setOwn(record, this.#columns[i]!.name, this.#cellOf(row, i));
-    }
+    for (let i = 0; i < count; i++)
+      if (names[i] || cells[i] !== "") setOwn(record, this.#columns[i]!.name, this.#cellOf(row, i));
     return record;
   }
 
@@ -300,23 +274,12 @@ export class CsvReader {
     const column = this.#columns[index]!;
     if (this.#nulls.size > 0 && this.#isNull(row, index)) return null;
     const value = column.convert(cell, row.line);
-    if (index === this.#keyIndex && typeof value === "string" && (value === "" || value.trim().length < value.length))
-      this.#checkKey(row, value, column);
-    return value;
-  }
-
-  #checkKey(row: Row, key: string, column: Column): void {
-    if (this.#types.get(column.name) === "string") return;
-    const keep = `${column.asType("string")} to keep it`;
-    if (!isFilled(key))
-      fail(
-        row,
-        `the key ${showValue(column.name)} is empty, as in a second header or a row of units or totals: add ${skipOption(this.#options, row)}, or use ${keep}`,
-      );
-    fail(
-      row,
-      `the key ${showValue(key)} has spaces, which a lookup would miss: use ${column.asType("trimmed")}, or ${keep}`,
-    );
+    if (index !== this.#keyIndex || typeof value !== "string") return value;
+    if ((value !== "" && value.trim() === value) || this.#types.get(column.name) === "string") return value;
+    const problem = isFilled(value)
+      ? `${showValue(value)} has spaces, which a lookup would miss: use ${column.asType("trimmed")}, or`
+      : `${showValue(column.name)} is empty, as in a second header or a row of units or totals: add ${this.#skip(row.line)}, or use`;
+    return fail(row, `the key ${problem} ${column.asType("string")} to keep it`);
   }
 
   /** R and PostgreSQL quote a string that equals their marker, such as NA for Namibia. */
@@ -335,13 +298,15 @@ export class CsvReader {
   #checkQuotes(row: Row): void {
     const { delimiter, isSpaced } = this.#dialect;
     const cells = row.cells.filter((_, i) => row.quoted![i]);
-    const isSplit = cells.some(cell => cell.includes(delimiter) || /[\r\n]/.test(cell));
-    const lines = isSplit ? row.cells.join(delimiter).split(/[\r\n]+/) : [];
-    const isWhole = lines.every(line => this.#widthOf({ cells: line.split(delimiter) }) === this.#names.length);
+    const lines = row.cells.join(delimiter).split(/[\r\n]+/);
+    const fits = (line: string) => this.#widthOf({ cells: line.split(delimiter) }) === this.#names.length;
+    const isWhole = lines.length > 1 ? lines.every(fits) : !cells.join("").includes(delimiter);
     const spansRows = (cell: string) =>
       /[\r\n]/.test(cell) && cell.includes(delimiter) && (isSpaced || !cell.includes(`${delimiter} `));
+    // Databases write TSV without quoting, so its quotes may be text. A single column may only seem to be TSV.
+    const isTabbed = delimiter === "\t" && (this.#names.length > 1 || this.#options.isTsv);
     if (cells.some(cell => cell.includes('"')) || (!isWhole && !this.#options.ragged)) this.#quoteDoubt = null;
-    else if (this.#isTabbed() || (isWhole && cells.some(spansRows))) this.#quoteDoubt ??= row;
+    else if (isTabbed || (isWhole && cells.some(spansRows))) this.#quoteDoubt ??= row;
   }
 
   #failQuotes({ cells, quoted, line }: Row): never {
@@ -352,29 +317,26 @@ export class CsvReader {
     fail({ line }, `${problem}: add ${option("no-quotes")} if quotes are ordinary text, or else ${option("quotes")}`);
   }
 
-  #failWidth(row: { line: number }, count: number | string): never {
+  #failWidth(row: Row): never {
     const { header, option } = this.#options;
     const { delimiter, firstLine } = this.#dialect;
-    const source =
-      header !== false
-        ? "the header names"
-        : this.#declared.length > 0
-          ? `${option("columns")} names`
-          : "the records have";
+    const [width, count] = [this.#names.length, row.cells.length];
+    const source = header === false ? `${option("columns")} or the first row has` : "the header names";
     const ragged = this.#width === undefined ? `add ${option("ragged")} if rows may differ, or ` : "";
-    const advice = `${ragged}check ${option("delimiter")} and ${option("no-quotes")}, or quote cells that contain ${showValue(delimiter)}`;
-    const title = header !== false && row.line < firstLine + MAX_TITLE_LINES ? `. ${this.#titleAdvice()}` : "";
+    let advice = `${ragged}check ${option("delimiter")} and ${option("no-quotes")}, or quote cells that contain ${showValue(delimiter)}`;
+    if (header !== false && row.line < firstLine + MAX_TITLE_LINES) advice += `. ${this.#titleAdvice()}`;
     // R's `write.table` gives the column of row names no cell in the header.
-    const rowNames =
-      this.#mayLackName && count === this.#names.length + 1
-        ? `. If the first cell is a row name, as R writes it, use ${this.#columnsWith([["_1", "string"]])}`
-        : "";
-    fail(row, `${source} ${this.#names.length} columns, the row has ${count}: ${advice}${title}${rowNames}`);
+    if (header !== false && ragged && this.#recent.length === 0 && count === width + 1)
+      advice += `. If the first cell is a row name, as R writes it, use ${this.#columnsWith([["_1", "string"]])}`;
+    fail(row, `${source} ${width} columns, the row has ${count}: ${advice}`);
   }
 
   #titleAdvice(): string {
     const { option } = this.#options;
-    const options = `${option("header")} and ${option("columns", "NAME:string")}`;
-    return `If line ${this.#dialect.firstLine} is a title, add ${skipOption(this.#options, { line: this.#dialect.firstLine })}, or ${options} with a name that only the header has`;
+    return `If line ${this.#dialect.firstLine} is a title, add ${this.#skip(this.#dialect.firstLine)}, or ${option("header")} and ${option("columns", "NAME:string")} with a name that only the header has`;
+  }
+
+  #skip(first: number, last = first): string {
+    return this.#options.option("skip-line", first === last ? `${first}` : `${first}-${last}`);
   }
 }

@@ -135,6 +135,10 @@ export class RowReader {
   }
 }
 
+export function trimmed({ cells }: Row): string[] {
+  return cells.map(cell => cell.trim());
+}
+
 export function isFilled(cell: string): boolean {
   return cell.trim() !== "";
 }

@@ -58,7 +58,7 @@ export class Members {
   }
 
   noteProperty([name, value]: [string, unknown]): void {
-    const inner = isPlainObject(value) && LIST_NAME.test(name) ? pathOfArray(value, isPlainObject) : undefined;
+    const inner = isPlainObject(value) && LIST_NAME.test(name) ? pathOfArray(value, mayBeRecord) : undefined;
     if (inner === undefined && !Array.isArray(value)) this.#isMixed ||= value !== null;
     else if (this.#arrays.length < 2)
       this.#arrays.push(inner === undefined ? [name, (value as unknown[])[0]] : [`${name}.${inner}`, {}]);
@@ -69,8 +69,10 @@ export class Members {
     if (this.#arrays.length !== 1) return undefined;
     const { option } = this.#options;
     const [path, first] = this.#arrays[0]!;
-    if (!this.#isMixed && !LIST_NAME.test(path.split(".")[0]!)) return undefined;
-    if (!isPlainObject(first) && !(isPair(first) && typeof first[0] === "string")) return undefined;
+    const isNamed = LIST_NAME.test(path.split(".")[0]!);
+    const hasRecords = isPlainObject(first) || (isPair(first) && typeof first[0] === "string");
+    // An empty page of results has only its name to show.
+    if (first === undefined ? !isNamed : !hasRecords || !(isNamed || this.#isMixed)) return undefined;
     const key = isPair(first) ? "" : ` and ${option("key", "FIELD")}`;
     return `${this.#pathAdvice(path)}${key}. If its properties are the entries, add ${option("path", ".")}`;
   }
@@ -143,6 +145,11 @@ export class Members {
   #pathAdvice(path: string): string {
     return `If the records are in ${JSON.stringify(path)}, add ${this.#options.option("path", path)}`;
   }
+}
+
+/** Whether the first element of an array is an object, or the array is empty. */
+function mayBeRecord(first: unknown): boolean {
+  return first === undefined || isPlainObject(first);
 }
 
 function isPair(value: unknown): value is [unknown, unknown] {
