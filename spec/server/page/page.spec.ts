@@ -226,6 +226,25 @@ describe("a preview", () => {
     expect(await run(messages[1]!.value.command)).toMatchObject({ value: list });
   }, 60_000);
 
+  test("of a large array has its type and length, however it is packed", async () => {
+    await using server = await TestServer.start();
+    using store = Store.open("main", { directory: server.directory });
+    const elements: [length: number, (i: number) => unknown][] = [
+      [200_000, i => i + 0.1],
+      [200_000, i => `word ${i}`],
+      [1_200_000, i => ["on", "off"][i % 2]],
+      [100_000, i => ({ id: i + 0.1, name: `n${i}` })],
+      [100_000, i => [i + 0.1, `n${i}`]],
+      [200_000, i => (i % 3 ? i + 0.1 : `n${i}`)],
+      [3, i => `${i}`.repeat(500_000)],
+    ];
+    for (const [length, element] of elements) {
+      using ref = store.put(Array.from({ length }, (_, i) => element(i)));
+      const { value } = await preview(server, String(ref));
+      expect(value).toMatchObject({ kind: "too-large", type: `array, ${length} elements` });
+    }
+  }, 60_000);
+
   test("of a missing object is refused", async () => {
     await using server = await TestServer.start();
     expect((await preview(server, "nothing")).status).toBe(404);

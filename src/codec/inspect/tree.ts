@@ -85,6 +85,23 @@ export function readTree(message: Uint8Array, options: TreeOptions): MessageTree
   }
 }
 
+/** Describes a message's value, like `array, 3 elements`, without reading its contents. @throws DecodeError */
+export function rootTypeOf(message: Uint8Array): string {
+  const bytes = new Bytes(message);
+  bytes.p = envelopeOf(message)?.start ?? 0;
+  openGraph(bytes);
+  // The code of a long extension follows its lead and its size.
+  const code = message[bytes.p] === c.EXT32 ? message[bytes.p + 5] : undefined;
+  if (message[bytes.p] === c.STR32 || code === c.EXT_WIDE_TEXT) return "string";
+  const { type } = readItem(bytes);
+  if (code !== c.EXT_PACKED_ARRAY && code !== c.EXT_PACKED_SET && code !== c.EXT_PACKED_MAP) return type;
+  // The first list has the length. In a dictionary, the list of indexes does.
+  const list = readItem(bytes);
+  const isDictionary = list.step(0, undefined) === ".entries()";
+  if (isDictionary) for (let left = 1; left > 0; left--) left += readItem(bytes).count;
+  return type + (/, \d+ elements?$/.exec((isDictionary ? readItem(bytes) : list).type)?.[0] ?? "");
+}
+
 function openGraph(bytes: Bytes): boolean {
   const start = bytes.p;
   const lead = bytes.bytes[start] ?? 0;

@@ -1,8 +1,9 @@
 import type { Table } from "@uwdata/flechette";
+import { attempt } from "../../base/attempt.ts";
 import { unpackEntry } from "../../cache/entry.ts";
 import { DecodeError, decode } from "../../codec/index.ts";
 import { treeLines } from "../../codec/inspect/print-tree.ts";
-import { readTree } from "../../codec/inspect/tree.ts";
+import { readTree, rootTypeOf } from "../../codec/inspect/tree.ts";
 import { type PartMessages, partRefsOf, referenceTable, withParts } from "../../copy/stored-parts.ts";
 import { isTable } from "../../formats/arrow.ts";
 import { type NestedCell, rowsOf } from "../../formats/cells.ts";
@@ -69,8 +70,11 @@ export function previewOf(
   parts: PartMessages = new Map(),
   { keys = [], maxNodes, isInCache }: PreviewOptions = {},
 ): Preview {
-  if (inband.length > MAX_BYTES)
-    return { kind: "too-large", bytes: inband.length, text: startOfString(inband, MAX_ROOT_TEXT_LENGTH) };
+  if (inband.length > MAX_BYTES) {
+    // A cache's entry is a wrapper, whose type says nothing about the value.
+    const type = isInCache ? undefined : attempt(() => rootTypeOf(inband));
+    return { kind: "too-large", bytes: inband.length, type, text: startOfString(inband, MAX_ROOT_TEXT_LENGTH) };
+  }
   const options = { unknown: "keep", maxElements: MAX_ELEMENTS } as const;
   try {
     const table = referenceTable(references, parts, part =>

@@ -54,8 +54,8 @@ export type Preview =
   | { kind: "array"; type: string; shape: readonly number[]; first: string[]; histogram?: Histogram }
   /** The value cannot be decoded without its application's code. `lines` shows the encoded structure. */
   | { kind: "message"; reason: string; lines: string[] }
-  /** `command` prints the value. If that is a string, `text` is its beginning. */
-  | { kind: "too-large"; bytes: number; command?: string; text?: string }
+  /** `command` prints the value, and `type` is like `array, 3 elements`. For a string, `text` is its beginning. */
+  | { kind: "too-large"; bytes: number; command?: string; type?: string; text?: string }
   /** No preview, because the value is on disk and loading it could push other objects out of memory. */
   | { kind: "on-disk" }
   /** The value is a decimal string, because JSON parsers round large integers. */

@@ -39,10 +39,11 @@ export function valueElements(store: string, value: Preview, openLevels = OPEN_L
       ];
     case "too-large":
       return [
+        ...(value.type === undefined ? [] : [caption(value.type)]),
         el(
           "p",
           {},
-          `The ${value.text === undefined ? "value" : "string"} takes ${bytesText(value.bytes)}, too much to show here. On the server's machine, this prints it:`,
+          `The value takes ${bytesText(value.bytes)}, too much to show here. On the server's machine, this prints it:`,
         ),
         el("pre", { class: "output" }, value.command ?? ""),
         ...(value.text === undefined
