@@ -2,19 +2,20 @@
 
 import { expect, spyOn, test } from "bun:test";
 import { AsyncLocalStorage } from "node:async_hooks";
-import { decode, encode } from "../../../src/codec/index.ts";
-import { SharedMap } from "../../../src/collections/index.ts";
+import { encode } from "../../../src/codec/index.ts";
+import { SharedList, SharedMap } from "../../../src/collections/index.ts";
 import {
   AbortedError,
   EncodeError,
   InvalidArgumentError,
+  type ObjectRef,
+  register,
   type Store,
   StoreClosedError,
   StoreFullError,
 } from "../../../src/index.ts";
 import { useClock } from "../../../src/runtime/time/clock.ts";
 import { realClock } from "../../../src/runtime/time/real-clock.ts";
-import { plainCopyOf } from "../../../src/store/update/plain-copy.ts";
 import fc from "../../support/fast-check.ts";
 import { cleanUpAfterEach, freshStore } from "../fresh.ts";
 
@@ -26,6 +27,19 @@ const push =
   (item: unknown) =>
   (list: unknown[] = []) =>
     Object.assign(list, { [list.length]: item });
+
+class Ledger {
+  count = 0;
+  readonly self: Ledger = this;
+  readonly list = SharedList.from([1, 2]);
+  rows = SharedMap.from(Array.from({ length: 5000 }, (_, i) => [i, i] as const));
+
+  add(): this {
+    this.rows = this.rows.with([[-++this.count, this.count]]);
+    return this;
+  }
+}
+register("update-batches.Ledger", Ledger);
 
 /** Returns the result or error of each update, and the number of puts. Time stands still, so it ends no batch. */
 async function updateAll(store: Store, changes: (Change | [Change, object])[]) {
@@ -72,17 +86,41 @@ test("a function changes neither an earlier result nor the store if it fails", a
 });
 
 test.each([
-  ["a typed array is copied for", (length: number) => new Uint8Array(length), 2],
-  ["a value that is not plain data is stored before", (length: number) => Buffer.alloc(length), 3],
+  ["a small typed array is copied for", () => new Uint8Array(1), 2],
+  ["a Buffer of 256 KiB is copied for", () => Buffer.alloc(1 << 18), 2],
+  ["an array of megabytes is stored before", () => new Uint8Array(1 << 21), 3],
 ])("%s the next function", async (_, create, expectedPuts) => {
-  const bump = (bytes: Uint8Array = create(1)) => bytes.fill(bytes[0]! + 1);
-  const { results, puts } = await updateAll(freshStore(), [bump, bump, bump]);
+  const bump = (bytes: Uint8Array = create()) => bytes.fill(bytes[0]! + 1, 0, 1);
+  const { results, puts } = await updateAll(freshStore({ capacity: "16MiB" }), [bump, bump, bump]);
   expect([results.map(bytes => (bytes as Uint8Array)[0]), puts]).toEqual([[1, 2, 3], expectedPuts]);
 });
 
-test("a large typed array is refused without reading its elements", () => {
-  using keys = spyOn(Reflect, "ownKeys");
-  expect([plainCopyOf(new Float64Array(1 << 20)), keys.mock.calls.length]).toEqual([undefined, 0]);
+test("instances, cycles and nested collections are batched", async () => {
+  const store = freshStore();
+  const { results, puts } = await updateAll(
+    store,
+    Array(4).fill((old = new Ledger()) => old.add()),
+  );
+  const last = store.peek<Ledger>("n")!;
+  expect([results.map(ledger => (ledger as Ledger).count), puts]).toEqual([[1, 2, 3, 4], 2]);
+  expect([last.self === last, last.count, last.rows.size, last.rows.get(-4), last.list.at(1)]).toEqual([
+    true,
+    4,
+    5004,
+    4,
+    2,
+  ]);
+});
+
+test("each result of a batch has refs of its own", async () => {
+  const store = freshStore();
+  const refs = [1, 2, 3, 4].map(value => store.put(value));
+  const { results, puts } = await updateAll(
+    store,
+    refs.map(ref => () => ({ ref })),
+  );
+  for (const ref of refs) ref[Symbol.dispose]();
+  expect([results.map(result => store.peek((result as { ref: ObjectRef }).ref)), puts]).toEqual([[1, 2, 3, 4], 2]);
 });
 
 test("only the update whose value cannot be stored fails", async () => {
@@ -161,6 +199,7 @@ test("all waiting updates reject if the store is closed", async () => {
 });
 
 test("the copy that a function gets is what the store would return", () => {
+  const store = freshStore();
   const all = {
     withDate: true,
     withMap: true,
@@ -170,22 +209,20 @@ test("the copy that a function gets is what the store would return", () => {
     withNullPrototype: true,
     withSparseArray: true,
   };
-  const isExact = (value: unknown) => {
-    const copy = plainCopyOf(value);
-    if (copy !== undefined) expect(encode(copy)).toEqual(encode(decode(encode(value))));
+  const isExact = (value: unknown, identity: boolean) => {
+    using ref = store.put(value, { identity });
+    expect(encode(store.internals.codec.copy(value, identity, Infinity)!.value)).toEqual(encode(store.peek(ref)));
   };
-  fc.assert(fc.property(fc.anything(all), isExact), { numRuns: 200 });
-  isExact(JSON.parse('{"__proto__":{"a":[1]}}'));
+  fc.assert(fc.property(fc.anything(all), fc.boolean(), isExact), { numRuns: 200 });
   const shared = {};
   const bytes = new Uint8Array(8);
-  const extras = [[], new Date(), new Map(), new Uint8Array(1)].map(value => Object.assign(value, { extra: 1 }));
   for (const value of [
+    JSON.parse('{"__proto__":{"a":[1]}}'),
     [shared, shared],
     [bytes, new Float64Array(bytes.buffer)],
     bytes.subarray(1),
-    { [Symbol.for("key")]: 1 },
-    new (class extends Array {})(),
-    ...extras,
+    ["x".repeat(200_000), new Float64Array(1 << 13)],
+    ...[[], new Date(), new Map(), new Uint8Array(1)].map(value => Object.assign(value, { extra: 1 })),
   ])
-    expect(plainCopyOf(value)).toBeUndefined();
+    for (const identity of [true, false]) isExact(value, identity);
 });

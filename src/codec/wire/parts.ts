@@ -102,6 +102,8 @@ export function withPartValues(references: readonly object[]): readonly object[]
 export interface Destination {
   /** Whether the store carries the arguments and results of tasks. */
   isOfPool?: boolean;
+  /** Whether this thread only decodes the message again, so that immutable data can be passed by reference. */
+  readonly isCopy?: boolean;
   /** Identifies the store on this machine. */
   readonly store: string;
 }

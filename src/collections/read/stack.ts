@@ -1,3 +1,4 @@
+import { REFERENCE_MARK } from "../../codec/wire/constants.ts";
 import { noteGarbage } from "../../gc/thread.ts";
 import { hashOf } from "../hash.ts";
 import type { Key } from "../keys.ts";
@@ -32,6 +33,11 @@ export class Stack {
       this.count += layer.positions.length - layer.removed.length;
     }
     if (tables.length === 1) this.#runEnd = this.count;
+  }
+
+  /** See `Destination.isCopy`. */
+  get [REFERENCE_MARK](): boolean {
+    return true;
   }
 
   get byteLength(): number {

@@ -61,8 +61,9 @@ class Sharing implements MessageState {
 
 /** Returns what is stored for a collection: the argument from which its constructor rebuilds it. */
 export function storedLayout(entries: Entries, encoder: EncodeContext): object {
-  const { store } = encoder.destination!;
+  const { store, isCopy } = encoder.destination!;
   const { stack, isDerived } = entries;
+  if (isCopy) return stack;
   const { stores } = stack.base;
   const sharing = encoder.stateOf(Sharing);
   const isLarge = stack.byteLength >= MIN_SHARED_BYTES;

@@ -1,16 +1,21 @@
 import { isThenable } from "../../base/async/race.ts";
+import { attempt } from "../../base/attempt.ts";
+import type { ObjectCodec } from "../../object/object-codec.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { TURN_MS } from "../timeouts.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { Follower, LocalQueues, NamedPutOptions, Request, Updated } from "./local-queue.ts";
-import { plainCopyOf } from "./plain-copy.ts";
 import type { Turn } from "./turn.ts";
 import { checkDefined } from "./update-options.ts";
 
 /** An asynchronous function stays in a batch if it settles within this many microtasks, as one without I/O does. */
 const MAX_TICKS = 8;
 
-type Outcome = { readonly value: unknown } | { readonly error: unknown };
+/** Larger buffers are faster to store than to copy, which needs new pages. */
+const MAX_COPIED_BYTES = 1 << 20;
+
+type Result = { value: unknown };
+type Outcome = Result | { readonly error: unknown };
 
 /** Returns the options for a put of one update. */
 export function putOptionsFor({
@@ -26,21 +31,23 @@ export function putOptionsFor({
  * put, because even an error may depend on a value that is never stored.
  */
 export class Batch {
-  /** The result of the last function that succeeded. */
-  value: unknown;
   readonly #queues: LocalQueues;
   readonly #leader: Request;
-  readonly #leaderValue: unknown;
+  readonly #leaderResult: Result;
   readonly #members: { readonly follower: Follower; readonly outcome: Outcome }[] = [];
-  /** The index of the member whose result is `value`, or -1 for the leader. */
-  #last = -1;
+  /** The result of the last function that succeeded. */
+  #last: Result;
   /** The follower after the last member, if its function is still running. */
   #begun: { readonly follower: Follower; readonly result: Promise<unknown> } | undefined;
 
   constructor(queues: LocalQueues, leader: Request, value: unknown) {
     this.#queues = queues;
     this.#leader = leader;
-    this.value = this.#leaderValue = value;
+    this.#last = this.#leaderResult = { value };
+  }
+
+  get value(): unknown {
+    return this.#last.value;
   }
 
   get isShared(): boolean {
@@ -48,19 +55,17 @@ export class Batch {
   }
 
   /** Each function gets a copy, so that it cannot change an earlier result, even if it then throws. */
-  async fill(turn: Turn, store: string): Promise<void> {
+  async fill(turn: Turn, codec: ObjectCodec, store: string): Promise<void> {
     for (const end = now() + TURN_MS.slice; now() < end && turn.mayPut(true);) {
       const follower = this.#queues.followerOf(this.#leader);
       if (follower === undefined || !this.#accepts(follower.request)) return;
-      const old = plainCopyOf(this.value);
-      if (old === undefined) {
-        this.#queues.stopBatching(this.#leader);
-        return;
-      }
+      // If the value can't be copied, the put or the next read reports why.
+      const old = attempt(() => this.#copy(codec));
+      if (old === undefined) return;
       this.#queues.take(follower);
       let outcome: Outcome;
       try {
-        let value = follower.context.runInAsyncScope(() => follower.request.change(old as never));
+        let value = follower.context.runInAsyncScope(() => follower.request.change(old.value as never));
         if (isThenable(value)) {
           const result = Promise.resolve(value);
           if (!(await settlesAtOnce(result))) {
@@ -70,9 +75,7 @@ export class Batch {
           value = await result;
         }
         checkDefined(value, follower.request.options.name, store);
-        this.value = value;
-        this.#last = this.#members.length;
-        outcome = { value };
+        outcome = this.#last = { value };
       } catch (error) {
         outcome = { error };
       }
@@ -90,11 +93,11 @@ export class Batch {
 
   /** Answers the followers, and returns the leader's outcome. */
   stored(updated: Updated): Updated {
-    const resultOf = (value: unknown, i: number) => (i === this.#last ? updated : { value, ref: updated.ref });
-    for (const [i, { follower, outcome }] of this.#members.entries())
-      follower.answer.resolve("error" in outcome ? outcome : { updated: resultOf(outcome.value, i) });
+    const resultOf = (result: Result) => (result === this.#last ? updated : { value: result.value, ref: updated.ref });
+    for (const { follower, outcome } of this.#members)
+      follower.answer.resolve("error" in outcome ? outcome : { updated: resultOf(outcome) });
     this.#begun?.follower.answer.resolve({ result: this.#begun.result, old: updated });
-    return resultOf(this.#leaderValue, -1);
+    return resultOf(this.#leaderResult);
   }
 
   /** Returns the followers to the queue. */
@@ -109,6 +112,14 @@ export class Batch {
       request.isAlone = true;
       request.spaceMs = Math.max(0, request.spaceMs - waitedMs);
     }
+  }
+
+  #copy(codec: ObjectCodec): Result | undefined {
+    const { identity } = this.#leader.options;
+    const copy = codec.copy(this.value, identity, MAX_COPIED_BYTES);
+    // As after a put, the caller's result gets refs of its own, so that it may dispose of those that it has passed in.
+    if (copy?.hasRefs) this.#last.value = codec.copy(this.value, identity, Infinity)!.value;
+    return copy;
   }
 
   #requests(): Request[] {

@@ -59,8 +59,6 @@ interface Queue {
   /** Identifies the leader's running attempt; 0 while it waits for other updates. */
   attempt: number;
   isWatched: boolean;
-  /** False once a value could not be copied, which is likely to be so for its successors too. */
-  batches: boolean;
 }
 
 /**
@@ -106,17 +104,6 @@ export class LocalQueues {
     return queue && firstOf(queue);
   }
 
-  /** Whether `leader` has followers that might join its put. */
-  mayBatch(leader: Request): boolean {
-    const queue = this.#ledBy(leader);
-    return queue?.batches === true && !leader.isAlone && firstOf(queue) !== undefined;
-  }
-
-  /** Call only for a leader. */
-  stopBatching(leader: Request): void {
-    this.#ledBy(leader)!.batches = false;
-  }
-
   /** Removes the result of `followerOf`. The caller must answer it, or `giveBack` it. */
   take(follower: Follower): void {
     follower.isQueued = false;
@@ -156,14 +143,7 @@ export class LocalQueues {
   }
 
   #create(leader: Request): void {
-    this.#queues.set(leader.options.name, {
-      leader,
-      first: undefined,
-      last: undefined,
-      attempt: 0,
-      isWatched: false,
-      batches: true,
-    });
+    this.#queues.set(leader.options.name, { leader, first: undefined, last: undefined, attempt: 0, isWatched: false });
   }
 
   #watch(queue: Queue): void {

@@ -174,8 +174,7 @@ export class Updater {
     if (isThenable(value)) value = await within(Promise.resolve(value), "the update", options, deadline, this.#store);
     checkDefined(value, name, this.#store);
     if (!turn.mayPut(true)) return undefined;
-    // With `code`, getters are stored as they are, and a copy would lose them.
-    if (this.#queues.mayBatch(request) && !this.#deps.codec.cloneOptions.code) {
+    if (!request.isAlone && this.#queues.followerOf(request) !== undefined) {
       const updated = await this.#putBatch(new Batch(this.#queues, request, value), old, turn);
       if (updated !== SPLIT) return updated;
     }
@@ -186,7 +185,7 @@ export class Updater {
     const begin = now();
     let updated: Updated | undefined;
     try {
-      await batch.fill(turn, this.#store);
+      await batch.fill(turn, this.#deps.codec, this.#store);
       if (turn.mayPut(true)) updated = await this.#putAsync(batch.value, old, turn, batch.putOptions());
     } catch (error) {
       if (!batch.isShared) throw error;
