@@ -320,7 +320,7 @@ export class Decoder extends CompositeReader {
     for (let i = 0; i < count; i++) {
       // If the message has an array hole here, leave the index unassigned.
       if (this.bytes[this.p] === c.FIXEXT1 && this.skipHole()) continue;
-      array[i] = this.read(depth + 1);
+      array[i] = this.readElement(depth + 1);
     }
     return array;
   }
@@ -343,9 +343,7 @@ export class Decoder extends CompositeReader {
   /** @internal Reads a property key. Returns null and consumes nothing if the next item is not a string. */
   readKey(): string | null {
     const start = this.p;
-    if (start >= this.end) this.truncated();
-    const lead = this.bytes[start]!;
-    this.p = start + 1;
+    const lead = this.readByte();
     if (lead >= c.FIXSTR && lead < c.NIL) return this.readString(lead & 0x1f);
     if (lead === c.STR8) return this.readString(this.readByte());
     if (lead === c.STR16) return this.readString(this.readU16());

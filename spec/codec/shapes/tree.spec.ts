@@ -2,13 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { DecodeError, Decoder, decode, encode, register, registerSerializer } from "../../../src/codec/index.ts";
 import { MAX_READER_SHAPES, USES_BEFORE_KEY_READER } from "../../../src/codec/jit/key-reader.ts";
 import { MAX_KNOWN_KEYS } from "../../../src/codec/jit/shape-code.ts";
-import {
-  addShape,
-  MAX_WEIGHT,
-  REFUSALS_PER_SWEEP,
-  SIGHTINGS,
-  SIGHTINGS_PER_PERIOD,
-} from "../../../src/codec/shapes/shape-tree.ts";
+import { addShape, MAX_WEIGHT, SIGHTINGS, SIGHTINGS_PER_PERIOD } from "../../../src/codec/shapes/shape-tree.ts";
 import fc from "../../support/fast-check.ts";
 import { scaled } from "../../support/long.ts";
 import { fixedSeed } from "../../support/random.ts";
@@ -133,6 +127,37 @@ describe("the tree of shapes decodes like a plain decoder", () => {
     expect(new Set(readers).size).toBeLessThan(lists.length / 2);
   });
 
+  test("for each shortcut of a reader, with each other value in its place, and cut off anywhere", () => {
+    const texts = [
+      "",
+      "a",
+      "é",
+      "abc",
+      "x".repeat(31),
+      "é".repeat(16),
+      "x".repeat(32),
+      "x".repeat(129),
+      "x".repeat(256),
+    ];
+    const values = [null, false, true, 0, 127, 128, 300, 70_000, 2 ** 32 - 1, 2 ** 40, -1, 0.1, Number.NaN, ...texts];
+    for (const [i, usual] of values.entries()) {
+      const keys = [`${String.fromCharCode(65 + i)} shortcut`, "again"];
+      const withValue = (value: unknown) => Object.fromEntries(keys.map(key => [key, value]));
+      for (let round = 0; round < 20 && !findShape(keys)?.keyReader; round++) warm(encode(withValue(usual)));
+      expect(findShape(keys)!.keyReader).not.toBeNull();
+      for (const value of values) {
+        // In format 2, the last element refers to a string by its number.
+        const list = [withValue(value), "a string that repeats", "a string that repeats"];
+        for (const format of [1, 2] as const) expectSame(decode(encodeIn(format, list)), list);
+      }
+      const bytes = encodeIn(1, withValue(usual));
+      for (let end = 0; end < bytes.length; end++) {
+        expect(() => decode(bytes.subarray(0, end))).toThrow(DecodeError);
+        expect(() => new Decoder().decodeFrom(bytes, 0, end, null, null)).toThrow(/cut off|exceed the message/);
+      }
+    }
+  });
+
   const seed = fixedSeed(0x7ee);
   test(`for mutants of frequent messages, with seed ${seed}`, () => {
     const inner = { id: 7, "a longer key": "some text", "\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0": 1, é: [1.5, "ab"] };
@@ -254,6 +279,14 @@ describe("the tree's memory", () => {
     expect(all.filter(keys => findShape(keys) !== null)).toEqual([]);
   });
 
+  test("does not grow for rare combinations of optional keys", () => {
+    const [optional, random] = [newKeys(30), generator(5)];
+    const all = Array.from({ length: SIGHTINGS_PER_PERIOD / SIGHTINGS }, () => optional.filter(() => random() & 256));
+    const messages = all.map(messageOf);
+    for (let round = 0; round < 30; round++) for (const bytes of messages) decode(bytes);
+    expect(all.filter(keys => findShape(keys) !== null).length).toBeLessThan(all.length / 3);
+  });
+
   test("is bounded, keeps the shapes in use, and makes room for new ones", () => {
     const [parent, used] = [
       ["in", "use", "not"],
@@ -263,8 +296,11 @@ describe("the tree's memory", () => {
     const shape = findShape(used);
     expect(shape).not.toBeNull();
     const size = 100;
-    const all = Array.from({ length: 3 * (MAX_WEIGHT / size + REFUSALS_PER_SWEEP) }, () => newKeys(size));
+    const all = Array.from({ length: (6 * MAX_WEIGHT) / size }, () => newKeys(size));
+    // A period ends each time that about as many shapes have been offered as the tree holds.
+    const unknownPerShape = (SIGHTINGS_PER_PERIOD * size) / MAX_WEIGHT;
     for (const keys of all) {
+      for (let i = 0; i < unknownPerShape; i++) decode(messageOf(newKeys(1)));
       addShape(keys);
       decode(messageOf(used));
     }

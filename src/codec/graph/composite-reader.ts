@@ -8,7 +8,7 @@ import { gainedMembersReason } from "../registry/private-state.ts";
 import { hasSameContents } from "../registry/same-contents.ts";
 import { everySecond } from "../shapes/keys.ts";
 import { ReadShape } from "../shapes/read-shapes.ts";
-import { addShape, hashPrefix, isFrequent, ROOT } from "../shapes/shape-tree.ts";
+import { addShape, isFrequent, ROOT } from "../shapes/shape-tree.ts";
 import * as c from "../wire/constants.ts";
 import { mix } from "../wire/encoded-keys.ts";
 import { isStoredError } from "../wire/errors.ts";
@@ -67,7 +67,7 @@ export abstract class CompositeReader extends ObjectReader implements DecodeCont
       return object;
     }
     const fields = fieldsOf(head, shape.keys.slice(0, followed), values);
-    let hash = hashPrefix(shape, followed, count);
+    let hash = count;
     for (let i = followed; i < count; i++) {
       const key = this.readCachedKey();
       hash = mix(hash, this.keyHash);
@@ -75,7 +75,7 @@ export abstract class CompositeReader extends ObjectReader implements DecodeCont
       fields.push(this.read(depth));
     }
     this.fill(type, object, fields, start);
-    if (isFrequent(hash)) addShape(everySecond(fields, head.length));
+    if (isFrequent(shape, followed, hash)) addShape(everySecond(fields, head.length));
     this.defineShape(type, fields);
     return object;
   }

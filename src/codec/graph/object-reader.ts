@@ -5,7 +5,7 @@ import type { ReadShape, ReadShapes } from "../shapes/read-shapes.ts";
 import * as tree from "../shapes/shape-tree.ts";
 import { BackReferenceReader } from "../tables/back-reference-reader.ts";
 import { isOrdinaryKeyAt, setProperty } from "../types/property.ts";
-import { FIXMAP, STR8 } from "../wire/constants.ts";
+import { FIXSTR, STR8 } from "../wire/constants.ts";
 import { cachedKey, hashKey, isKeyAt, keySizeAt, mix, wordsOfKey } from "../wire/encoded-keys.ts";
 
 /** A `target` of `followKeys`. */
@@ -23,9 +23,6 @@ export abstract class ObjectReader extends BackReferenceReader {
   protected followed = 0;
 
   /** @internal */
-  abstract readonly recursion: number;
-
-  /** @internal */
   abstract read(depth: number): unknown;
   /** @internal */
   abstract readKey(): string | null;
@@ -39,18 +36,6 @@ export abstract class ObjectReader extends BackReferenceReader {
     if (guess.count !== count) guess = tree.ROOT;
     if (this.objects !== null) return this.readGraphObject(guess, count, depth);
     return guess.keyReader === null ? this.resume(guess, new Array(count), 0, 0, depth) : guess.keyReader(this, depth);
-  }
-
-  /** @internal For key readers. If the next value is a small object that has a reader, enters it and returns that. */
-  enterObject(depth: number): tree.TreeShape["keyReader"] {
-    const { bytes } = this;
-    const count = bytes[this.p]! - FIXMAP;
-    const p = this.p + 1;
-    const guess = tree.guesses[tree.guessSlot(count, bytes[p]!, bytes[p + 1]!)]!;
-    if (guess.count !== count || count > 15 || guess.keyReader === null || depth >= this.recursion) return null;
-    this.p = p;
-    this.chargeElements(count * 2);
-    return guess.keyReader;
   }
 
   /** @internal Continues a plain object at its property `from`. The arguments are those of `followKeys`. */
@@ -107,7 +92,7 @@ export abstract class ObjectReader extends BackReferenceReader {
       this.p = p + size;
       w += wordsOfKey(size);
       if (target === COMPOSITE) this.trackString(shape.keys[i]!);
-      const value = this.read(depth);
+      const value = this.readElement(depth);
       if (target === null || target === COMPOSITE) values[i] = value;
       else setProperty(target, shape.keys[i]!, value);
     }
@@ -126,17 +111,17 @@ export abstract class ObjectReader extends BackReferenceReader {
     const keys = this.shapes === null ? null : shape.keys.slice(0, from);
     // The keys of a large dictionary would evict each other from the cache.
     const isSmall = count <= MAX_KNOWN_KEYS;
-    let hash = tree.hashPrefix(shape, from, count);
+    let hash = count;
     for (let i = from; i < count; i++) {
       const isOrdinary = isOrdinaryKeyAt(this.bytes, this.p);
       const key = (isSmall ? this.readCachedKey() : null) ?? this.readKey();
       if (key === null) return this.readMixedKeyMap(object, count - i, depth);
       hash = mix(hash, this.keyHash);
       keys?.push(key);
-      if (isOrdinary) object[key] = this.read(depth);
+      if (isOrdinary) object[key] = this.readElement(depth);
       else setProperty(object, key, this.read(depth));
     }
-    if (isSmall && tree.isFrequent(hash)) tree.addShape(Object.keys(object));
+    if (isSmall && tree.isFrequent(shape, from, hash)) tree.addShape(Object.keys(object));
     if (keys !== null) this.shapes!.define(keys);
     return object;
   }
@@ -159,6 +144,17 @@ export abstract class ObjectReader extends BackReferenceReader {
     const map = new Map<unknown, unknown>(Object.entries(partial));
     for (let i = 0; i < count; i++) map.set(this.read(depth), this.read(depth));
     return map;
+  }
+
+  /** Like `read`, but small enough to be inlined into loops, with a shortcut for strings of up to 255 bytes. */
+  protected readElement(depth: number): unknown {
+    const { bytes, p } = this;
+    const isStr8 = bytes[p] === STR8;
+    const start = isStr8 ? p + 2 : p + 1;
+    const size = isStr8 ? bytes[p + 1]! : bytes[p]! ^ FIXSTR;
+    if (!((isStr8 || size < 32) && start + size <= this.end)) return this.read(depth);
+    this.p = start + size;
+    return this.trackString(this.stringAt(start, size));
   }
 
   protected readMany(count: number, depth: number): unknown[] {

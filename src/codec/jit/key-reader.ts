@@ -1,4 +1,5 @@
 import { areSparse } from "../types/property.ts";
+import * as c from "../wire/constants.ts";
 import { encodeKey, wordsOfKey } from "../wire/encoded-keys.ts";
 import { makeCode, quoteKeys } from "./code.ts";
 import type { Reader } from "./shape-code.ts";
@@ -11,17 +12,10 @@ export const MAX_READER_KEYS = 32;
 export const MAX_READER_SHAPES = 6;
 const MAX_SHARED_KEYS = 48;
 
-/** A shape of the tree, with the kinds of values that one of its objects had. */
+/** A shape of the tree, with the `valueSource` for each value of one of its objects. */
 export interface Variant {
   readonly shape: { readonly keys: readonly string[]; keyReader: Reader | null };
-  readonly kinds: readonly ReturnType<typeof kindOf>[];
-}
-
-function kindOf(value: unknown): "number" | "object" | "other" {
-  if (typeof value === "number") return "number";
-  return typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype
-    ? "object"
-    : "other";
+  readonly values: readonly string[];
 }
 
 /**
@@ -35,7 +29,7 @@ export function addKeyReader(shape: Variant["shape"], values: readonly unknown[]
   if (quoteKeys(shape.keys, MAX_READER_KEYS) === null || areSparse(shape.keys)) return similar;
   const others = similar.filter(other => other.shape.keys.length === count);
   const fits = others.length < MAX_READER_SHAPES && (others.length + 1) * count <= MAX_SHARED_KEYS;
-  const variants = [...(fits ? others : []), { shape, kinds: values.map(kindOf) }];
+  const variants = [...(fits ? others : []), { shape, values: values.map(valueSource) }];
   const nameOf = (variant: Variant) => `s${variants.indexOf(variant)}`;
 
   /** The code for variants that have the same first `k` keys, which take `w` words. */
@@ -49,7 +43,7 @@ export function addKeyReader(shape: Variant["shape"], values: readonly unknown[]
       const encoded = encodeKey(key);
       const size = encoded.byteLength;
       return `if (p + ${size} < end && ${matchSource(encoded)}) {
-        ${valueSource(`v${k}`, rest[0]!.kinds[k]!, size)}
+        p += ${size}; ${rest[0]!.values[k]}
         ${branch(rest, k + 1, w + wordsOfKey(size))}
       } else `;
     });
@@ -61,7 +55,7 @@ export function addKeyReader(shape: Variant["shape"], values: readonly unknown[]
     Object.fromEntries(variants.map(variant => [nameOf(variant), variant.shape])),
     `return (d, n) => {
       const view = d.dataView(), end = d.end;
-      let p = d.p, r, s, k, w, ${names};
+      let p = d.p, lead, size, s, k, w, ${names};
       ${branch(variants, 0, 0)}
       d.p = p;
       return d.resume(s, [${names}], k, w, n);
@@ -71,13 +65,31 @@ export function addKeyReader(shape: Variant["shape"], values: readonly unknown[]
   return variants;
 }
 
-/** Returns code that reads the value at `p + size` into the variable `v`, with a shortcut for the expected kind. */
-function valueSource(v: string, kind: Variant["kinds"][number], size: number): string {
-  const reading = (expression: string) => `{ d.p = p + ${size}; ${v} = ${expression}; p = d.p; }`;
-  if (kind === "number")
-    return `if ((${v} = view.getUint8(p + ${size})) < 128) p += ${size + 1}; else ${reading("d.read(n)")}`;
-  // A call site for each nested object is predictable. One for strings gains nothing, and is very slow to optimize.
-  return reading(kind === "object" ? "(r = d.enterObject(n)) === null ? d.read(n) : r(d, n + 1)" : "d.read(n)");
+/** Returns code that reads the value at `p` into the variable for key `k`, with shortcuts for values like `sample`. */
+function valueSource(sample: unknown, k: number): string {
+  const shortcuts = shortcutsFor(sample).map(
+    ([test, size, value]) => `if (${test} && p + ${size} <= end) { v${k} = ${value}; p += ${size}; } else `,
+  );
+  return `lead = view.getUint8(p); ${shortcuts.join("")}{ d.p = p; v${k} = d.read(n); p = d.p; }`;
+}
+
+/** A test of the value's first byte, `lead`, and expressions for its size and its result. */
+type Shortcut = [test: string, size: number | string, value: string];
+
+function shortcutsFor(sample: unknown): Shortcut[] {
+  if (sample === null) return [[`lead === ${c.NIL}`, 1, "null"]];
+  if (typeof sample === "boolean") return [[`(lead | 1) === ${c.TRUE}`, 1, `lead === ${c.TRUE}`]];
+  if (typeof sample === "string" && sample.length < 32)
+    return [[`(size = lead ^ ${c.FIXSTR}) < 32`, "1 + size", "d.trackString(d.stringAt(p + 1, size))"]];
+  if (typeof sample === "string") {
+    const test = `lead === ${c.STR8} && p + 1 < end`;
+    return [[test, "2 + (size = view.getUint8(p + 1))", "d.trackString(d.stringAt(p + 2, size))"]];
+  }
+  if (typeof sample !== "number") return [];
+  const small: Shortcut = ["lead < 128", 1, "lead"];
+  if (!Number.isInteger(sample)) return [small, [`lead === ${c.FLOAT64}`, 9, "view.getFloat64(p + 1)"]];
+  if (sample > 0xffff) return [small, [`lead === ${c.UINT32}`, 5, "view.getUint32(p + 1)"]];
+  return [small, [`lead === ${c.UINT16}`, 3, "view.getUint16(p + 1)"]];
 }
 
 const READS = [

@@ -19,8 +19,6 @@ const SIGHTING_SCORE = 4;
 export const SIGHTINGS_PER_PERIOD = 1 << 14;
 /** Limit on the total weight of the shapes. A key weighs about 1, and takes about 200 bytes with its code. */
 export const MAX_WEIGHT = 1 << 16;
-/** A full tree drops its unused shapes after refusing this many, so that the others have time to be used. */
-export const REFUSALS_PER_SWEEP = 256;
 const SLOT_BITS = 12;
 const GUESS_BITS = 10;
 /** Limits the time of a lookup, also for keys that were chosen to collide. */
@@ -79,9 +77,11 @@ const buckets: (TreeShape | null)[] = new Array(1 << SLOT_BITS).fill(null);
 export const guesses: TreeShape[] = new Array(1 << GUESS_BITS).fill(ROOT);
 /** The shapes that have the newest key reader of each guess slot. */
 const variants: Variant[][] = new Array(1 << GUESS_BITS).fill([]);
+const keyCopies = new Map<string, string>();
 let shapes: TreeShape[] = [];
 let weight = 0;
-let refusals = 0;
+/** Whether a shape did not fit in this period. */
+let hasRefused = false;
 let sightings = 0;
 
 /** The hashes of shapes that are not in the tree, each followed by its score. */
@@ -103,9 +103,9 @@ function ownerOf(shape: TreeShape, length: number): TreeShape {
   return owner;
 }
 
-/** Hashes the first `length` keys of `shape`, as those of an object with `count` keys. */
-export function hashPrefix(shape: TreeShape, length: number, count: number): number {
-  return mix(ownerOf(shape, length).hash, (length << 16) | count);
+/** Hashes the fork from `parent` at the key `index`, for objects with `count` keys. */
+function hashFork(parent: TreeShape, index: number, count: number, keyHash: number): number {
+  return mix(mix(parent.hash, (index << 16) | count), keyHash);
 }
 
 /** Returns a shape of `count` keys that starts like `shape`, but has the key at `p` as key `index`, at `words[w]`. */
@@ -122,7 +122,7 @@ export function findFork(
   if (owner !== shape && isKeyAt(owner.words, w, view, p, end)) return owner;
   const size = keySizeAt(view, p, end);
   if (size === 0) return null;
-  const hash = mix(hashPrefix(owner, index, count), hashKey(view, p, size));
+  const hash = hashFork(owner, index, count, hashKey(view, p, size));
   for (let fork = buckets[slotOf(hash)] as TreeShape | null; fork !== null; fork = fork.next) {
     if (fork.hash !== hash || fork.parent !== owner || fork.forkAt !== index || fork.count !== count) continue;
     if (isKeyAt(fork.words, w, view, p, end)) return fork;
@@ -130,10 +130,17 @@ export function findFork(
   return null;
 }
 
-/** Counts an object whose shape is not in the tree, by a hash of all its keys. Returns whether to add the shape. */
-export function isFrequent(hash: number): boolean {
+/**
+ * Counts an object whose shape is not in the tree, and returns whether to add that. Its first `length` keys are those of
+ * `shape`, and `rest` is a hash of the others.
+ */
+export function isFrequent(shape: TreeShape, length: number, rest: number): boolean {
+  const parent = ownerOf(shape, length);
+  const hash = mix(mix(parent.hash, length), rest);
   sightings = (sightings + 1) % SIGHTINGS_PER_PERIOD;
   if (sightings === 0) candidates.fill(0);
+  // Every shape that is frequent enough to enter the tree has been used by the end of a period.
+  if (sightings === 0 && hasRefused) sweep();
   const at = 2 * slotOf(hash);
   if (candidates[at] !== hash) {
     if (--candidates[at + 1]! > 0) return false;
@@ -141,15 +148,16 @@ export function isFrequent(hash: number): boolean {
     candidates[at + 1] = 0;
   }
   candidates[at + 1]! += SIGHTING_SCORE;
-  if (candidates[at + 1]! < SIGHTINGS * SIGHTING_SCORE) return false;
+  // Each fork on the way to a rare shape is a cache miss, so a deeper shape must be more frequent.
+  if (candidates[at + 1]! < (SIGHTINGS * SIGHTING_SCORE) << Math.max(0, parent.depth - 1)) return false;
   candidates[at + 1] = -RETRY_SIGHTINGS * SIGHTING_SCORE;
   return true;
 }
 
 /** Returns the tree's shape with these keys, after adding it if necessary. Null if it does not fit. */
 export function addShape(keys: readonly unknown[]): TreeShape | null {
-  if (weight >= MAX_WEIGHT && ++refusals >= REFUSALS_PER_SWEEP) sweep();
-  return weight < MAX_WEIGHT && keys.length <= MAX_KNOWN_KEYS && keys.every(isShortKey) ? insert(keys) : null;
+  hasRefused = weight >= MAX_WEIGHT;
+  return !hasRefused && keys.length <= MAX_KNOWN_KEYS && keys.every(isShortKey) ? insert(keys) : null;
 }
 
 function isShortKey(key: unknown): key is string {
@@ -170,14 +178,18 @@ function insert(keys: readonly string[]): TreeShape | null {
   }
   if (forkAt < 0) return parent;
   const [first, forking] = [encoded[0]!, encoded[forkAt]!];
-  const hash = mix(hashPrefix(parent, forkAt, keys.length), hashKey(forking, 0, forking.byteLength));
+  const hash = hashFork(parent, forkAt, keys.length, hashKey(forking, 0, forking.byteLength));
   let others = 0;
   for (let other = buckets[slotOf(hash)] as TreeShape | null; other !== null; other = other.next) others++;
   if (others >= MAX_BUCKET_SHAPES || parent.depth >= MAX_DEPTH) return null;
-  // A key may be a slice of a longer string, which the tree must not retain.
-  const copies = keys.map(key => Buffer.from(key).toString());
   const slot = guessSlot(keys.length, first.getUint8(0), first.byteLength > 1 ? first.getUint8(1) : 0);
-  return link(new TreeShape(copies, new Int32Array(words), hash, parent, forkAt, slot));
+  return link(new TreeShape(keys.map(sharedCopyOf), new Int32Array(words), hash, parent, forkAt, slot));
+}
+
+/** A key may be a slice of a longer string, which the tree must not retain. Sharing the copies spares cache misses. */
+function sharedCopyOf(key: string): string {
+  const copy = Buffer.from(key).toString();
+  return keyCopies.getOrInsert(copy, copy);
 }
 
 function link(shape: TreeShape): TreeShape {
@@ -193,9 +205,11 @@ function sweep(): void {
   const old = shapes;
   for (const shape of old.toReversed()) if (shape.isUsed) shape.parent!.isUsed = true;
   shapes = [];
-  weight = refusals = 0;
+  weight = 0;
+  hasRefused = false;
   buckets.fill(null);
   variants.fill([]);
+  keyCopies.clear();
   for (const shape of old) {
     // A decoder may still be following a dropped shape, which stays correct.
     shape.isDropped = !shape.isUsed;

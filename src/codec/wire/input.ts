@@ -201,17 +201,21 @@ export abstract class Input {
     return this.bytes[this.p++]!;
   }
 
+  /** Consumes `size` bytes, and returns their offset. */
+  private advance(size: number): number {
+    const { p } = this;
+    if (this.end - p < size) this.truncated();
+    this.p = p + size;
+    return p;
+  }
+
   readU16(): number {
-    const p = this.p;
-    if (this.end - p < 2) this.truncated();
-    this.p = p + 2;
+    const p = this.advance(2);
     return (this.bytes[p]! << 8) | this.bytes[p + 1]!;
   }
 
   readU32(): number {
-    const p = this.p;
-    if (this.end - p < 4) this.truncated();
-    this.p = p + 4;
+    const p = this.advance(4);
     const bytes = this.bytes;
     return ((bytes[p]! << 24) | (bytes[p + 1]! << 16) | (bytes[p + 2]! << 8) | bytes[p + 3]!) >>> 0;
   }
@@ -230,17 +234,11 @@ export abstract class Input {
   }
 
   protected readF32(): number {
-    const p = this.p;
-    if (this.end - p < 4) this.truncated();
-    this.p = p + 4;
-    return this.dataView().getFloat32(p);
+    return this.dataView().getFloat32(this.advance(4));
   }
 
   protected readF64(): number {
-    const p = this.p;
-    if (this.end - p < 8) this.truncated();
-    this.p = p + 8;
-    return this.dataView().getFloat64(p);
+    return this.dataView().getFloat64(this.advance(8));
   }
 
   /** Reads a required non-negative safe integer of any width. */
@@ -270,22 +268,25 @@ export abstract class Input {
 
   /** Reads `size` bytes of UTF-8. */
   protected readString(size: number): string {
-    const p = this.p;
+    return this.stringAt(this.advance(size), size);
+  }
+
+  /**
+   * @internal Decodes bytes that are known to be within the message. Don't split this method: JavaScriptCore would
+   * inline the parts into every generated reader, which would then take much longer to optimize.
+   */
+  stringAt(p: number, size: number): string {
     const end = p + size;
-    if (end > this.end) this.truncated();
-    this.p = end;
     if (size === 0) return "";
     if (size > WINDOWED_BYTES) return this.readUnicode(p, end);
     const view = this.dataView();
-    if (size < 4 || (size <= SHORT_BYTES && !this.isInWindow(p, end))) return this.readShort(view, p, size);
-    // Check the first four bytes, the last eight, and the others eight at a time. They may overlap.
-    let union = view.getInt32(p, true) | view.getInt32(Math.max(p, end - 8), true) | view.getInt32(end - 4, true);
-    for (let i = p + 4; i < end - 8; i += 8) union |= view.getInt32(i, true) | view.getInt32(i + 4, true);
-    return (union & NOT_ASCII) === 0 ? this.readAscii(p, end) : this.readUnicode(p, end);
-  }
-
-  private readShort(view: DataView, p: number, size: number): string {
-    const end = p + size;
+    if (size === 1 && view.getInt8(p) >= 0) return String.fromCharCode(view.getInt8(p));
+    if (size > SHORT_BYTES || (size >= 4 && this.isInWindow(p, end))) {
+      // Check the first four bytes, the last eight, and the others eight at a time. They may overlap.
+      let union = view.getInt32(p, true) | view.getInt32(Math.max(p, end - 8), true) | view.getInt32(end - 4, true);
+      for (let i = p + 4; i < end - 8; i += 8) union |= view.getInt32(i, true) | view.getInt32(i + 4, true);
+      return (union & NOT_ASCII) === 0 ? this.readAscii(p, end) : this.readUnicode(p, end);
+    }
     const first = size > 4 ? view.getInt32(p, true) : 0;
     const second = size > 8 ? view.getInt32(p + 4, true) : 0;
     const third = size > 8 ? view.getInt32(end - 8, true) : 0;
@@ -349,11 +350,11 @@ export abstract class Input {
   }
 }
 
-/** Returns the string of at most four bytes that has this `lastWord`. That is faster than a call of native code. */
+/** Returns the string of two to four bytes that has this `lastWord`. That is faster than a call of native code. */
 function asciiOfWord(word: number, size: number): string {
   const a = word & 0xff;
   const b = (word >> 8) & 0xff;
   const c = (word >> 16) & 0xff;
-  if (size > 2) return size === 3 ? String.fromCharCode(a, b, c) : String.fromCharCode(a, b, c, word >> 24);
-  return size === 1 ? String.fromCharCode(a) : String.fromCharCode(a, b);
+  if (size === 2) return String.fromCharCode(a, b);
+  return size === 3 ? String.fromCharCode(a, b, c) : String.fromCharCode(a, b, c, word >> 24);
 }
