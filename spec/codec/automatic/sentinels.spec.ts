@@ -15,6 +15,10 @@ const REFUSED = [
   ["NIL", "const { head: first } = this; return first === NIL"],
   ["NONE", "return NONE === this.head"],
   ["END", "return this.head === END"],
+  ["z", "return this.head === z"],
+  ["SECOND", "return this.head === /* the end */ SECOND"],
+  ["LATE", "return this.head === LATE"],
+  ["PURE", "return this.head === PURE"],
 ];
 
 const ACCEPTED = [
@@ -25,6 +29,8 @@ const ACCEPTED = [
   ["new Link()", "return [1].some(NIL => this.head === NIL)"],
   ["new Link()", "return this.head === NIL.next"],
   ["KNOWN", "return KNOWN === this.head"],
+  ["new Link()", "return this.head === QUOTED"],
+  ["new Link()", "return this.head === SHADOWED"],
 ];
 
 const classes = [...REFUSED, ...ACCEPTED].map(
@@ -37,12 +43,35 @@ const project = new Project({
     export class Link { next = null; }
     const NIL = new Link();
     const NONE = [];
+    const z = new Link(), SECOND = new Link();
+    let LATE;
+    LATE = new Link();
+    const PURE = /* @__PURE__ */ (
+      new Link());
+    // const QUOTED = new Link();
+    function other() { const SHADOWED = new Link(); return SHADOWED; }
+    const QUOTED = null, SHADOWED = null;
     const END = Object.freeze({ kind: "end", next: null });
     export const KNOWN = Object.freeze(new Link());
     ${classes.join("\n")}
     export class Handle { constructor(dispose) { if (dispose) this.dispose = dispose; } }
     export function release() {}
     export class Holder { constructor(part) { this.part = part; } }`,
+  "typed.ts": `
+    interface End<T> { next: T | null }
+    export abstract class Base<T> { abstract test(): T; }
+    const END: End<{ at: number; }> = { next: null } as const;
+    export class Typed extends Base<boolean> {
+      head: unknown = END;
+      test(): boolean { return (this.head as object) === END!; }
+    }`,
+  "wrapped.cjs": `
+    (function (exports) {
+      var leaf = { size: 0 };
+      function Tree() { this.root = leaf; }
+      Tree.prototype.isEmpty = function () { return this.root === leaf; };
+      exports.Tree = Tree;
+    })(exports);`,
   "node_modules/query/package.json": { name: "query", version: "1.0.0", type: "module", main: "index.js" },
   "node_modules/query/index.js": `
     const kind = Symbol("Source");
@@ -60,6 +89,13 @@ test.each(EACH)("on %s, every form of a comparison with a sentinel is found, and
     ...REFUSED.map(([head]) => [head !== "NONE", true]),
     ...ACCEPTED.map(() => [false, false]),
   ]);
+});
+
+test.each(EACH)("on %s, a sentinel is found in TypeScript, and inside a function of CommonJS", async runtime => {
+  const program = `import { Typed } from "./typed.ts"; import wrapped from "./wrapped.cjs";
+    await print(await Promise.all([new Typed(), new wrapped.Tree()].map(value => failure(() => save(value)))));`;
+  const refusal = expect.stringContaining("would not recognize a copy");
+  expect(await project.run(runtime, program)).toEqual([refusal, refusal]);
 });
 
 test.each(EACH)("on %s, a refusal depends on no earlier value, and advises what the caller can do", async runtime => {

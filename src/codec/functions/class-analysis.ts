@@ -1,14 +1,7 @@
-import type {
-  Class,
-  Expression,
-  Function as FunctionNode,
-  MethodDefinition,
-  PropertyDefinition,
-  StaticBlock,
-} from "acorn";
-import type { Scope } from "eslint-scope";
+import type { Class, Expression, Node } from "acorn";
 import { blank, type Edit } from "./edits.ts";
 import { freeNames, IMPORT_META, lengthOf, lexicalUses, type Range } from "./lexical.ts";
+import { inSource, type Parsed } from "./parser.ts";
 
 /** The variable through which a rebuilt class refers to its superclass. */
 export const PARENT_NAME = "$plasmidParent";
@@ -31,7 +24,7 @@ export interface ClassFindings {
   readonly problem: string | null;
   /** Whether instances have #private fields, which the encoder can't read. */
   readonly hasPrivateState: boolean;
-  /** The outer variables that its `accessor` fields need, with their source text. */
+  /** The outer variables that its compiled private fields need, with their source text. */
   readonly slots: ReadonlyMap<string, string>;
   /** The `name` and `length` that evaluating the source text produces. */
   readonly name: string | null;
@@ -42,77 +35,56 @@ export interface ClassFindings {
   readonly holes: readonly ComputedKey[];
 }
 
-/** Analyses a class. Its text starts at `offset` in the parsed text. */
-export function analyseClass(text: string, node: Class, scope: Scope, offset: number): ClassFindings {
-  const reader = new ClassReader(text, offset);
+export function analyseClass(text: string, node: Class, parsed: Parsed): ClassFindings {
+  const edits: Edit[] = [];
+  const skipped: Range[] = [];
+  const holes: ComputedKey[] = [];
+  const methods: string[] = [];
+  // Replaces a part of the source, and excludes it from the search for free variables.
+  const cut = (part: Node, replacement: string): void => {
+    edits.push({ ...inSource(part), text: replacement });
+    skipped.push(part);
+  };
   const parent = node.superClass ?? null;
   const extendsNull = parent?.type === "Literal" && parent.value === null;
   const extendsParent = parent !== null && !extendsNull;
-  if (lexicalUses(node).importMeta) reader.problem = IMPORT_META;
   // The superclass is encoded as a value, because the `extends` expression may use any outer variable.
-  if (extendsParent) reader.cut(parent, PARENT_NAME);
-  for (const member of node.body.body) reader.read(member);
-  const { methods, edits, holes, ctor } = reader;
-  const length = ctor === null ? 0 : lengthOf(ctor);
-  const outerNames = freeNames(scope, reader.skipped);
-  const problem = isDecorated(outerNames) ? DECORATED : reader.problem;
+  if (extendsParent) cut(parent, PARENT_NAME);
+
+  let problem = lexicalUses(node).importMeta ? IMPORT_META : null;
+  let hasPrivateState = false;
+  let length = 0;
+  for (const member of node.body.body) {
+    const piece = parsed.wrapped.slice(member.start, member.end);
+    const isPrivate = member.type === "PropertyDefinition" && member.key.type === "PrivateIdentifier";
+    if (member.type === "StaticBlock" || (member.type === "PropertyDefinition" && member.static)) {
+      // Static fields are sent by value, because running their initializers again could produce different values.
+      if (isPrivate) problem ??= STATIC_PRIVATE;
+      cut(member, blank(piece));
+      continue;
+    }
+    hasPrivateState ||= isPrivate;
+    if (member.type === "MethodDefinition") {
+      if (member.static && piece.search(SLOT) >= 0) problem ??= STATIC_PRIVATE;
+      if (member.kind === "constructor") length = lengthOf(member.value);
+      // Record any other method's source as its `toString()` returns it, which is without `static`.
+      else methods.push(member.static ? piece.replace(/^static\b\s*/, "") : piece);
+    }
+    if (!member.computed) continue;
+    if (member.key.type === "Identifier") holes.push({ ...inSource(member.key), name: member.key.name });
+    else if (!isWellKnown(member.key as Expression)) problem ??= COMPLEX_KEY;
+  }
+
+  const outerNames = freeNames(parsed, skipped);
+  if (outerNames.some(name => DECORATION.test(name))) problem = DECORATED;
+  hasPrivateState ||= outerNames.some(name => HELPER.exec(name)?.[1] === "Add");
   const slots = slotsOf(text, outerNames);
   const free = outerNames.filter(name => !slots.has(name));
-  const hasPrivateState = reader.hasPrivateState || addsSlots(outerNames);
   const name = node.id?.name ?? "";
   return { extendsParent, extendsNull, free, problem, hasPrivateState, slots, name, length, methods, edits, holes };
 }
 
-class ClassReader {
-  problem: string | null = null;
-  hasPrivateState = false;
-  ctor: FunctionNode | null = null;
-  readonly edits: Edit[] = [];
-  readonly skipped: Range[] = [];
-  readonly holes: ComputedKey[] = [];
-  readonly methods: string[] = [];
-
-  constructor(
-    private readonly text: string,
-    private readonly offset: number,
-  ) {}
-
-  /** Replaces a range of the source, and excludes it from the search for free variables. */
-  cut(range: Range, replacement: string): void {
-    this.edits.push({ start: range.start - this.offset, end: range.end - this.offset, text: replacement });
-    this.skipped.push(range);
-  }
-
-  read(member: MethodDefinition | PropertyDefinition | StaticBlock): void {
-    const piece = this.text.slice(member.start - this.offset, member.end - this.offset);
-    const isPrivate = member.type === "PropertyDefinition" && member.key.type === "PrivateIdentifier";
-    if (member.type === "StaticBlock" || (member.type === "PropertyDefinition" && member.static)) {
-      // Static fields are sent by value, because running their initializers again could produce different values.
-      if (isPrivate) this.problem ??= STATIC_PRIVATE;
-      this.cut(member, blank(piece));
-      return;
-    }
-    if (isPrivate) this.hasPrivateState = true;
-    if (member.type === "MethodDefinition") this.readMethod(member, piece);
-    if (member.computed) this.readKey(member.key as Expression);
-  }
-
-  private readMethod(member: MethodDefinition, piece: string): void {
-    if (member.static && usesSlots(piece)) this.problem ??= STATIC_PRIVATE;
-    if (member.kind === "constructor") this.ctor = member.value;
-    // Record any other method's source as its `toString()` returns it, which is without `static`.
-    else this.methods.push(member.static ? piece.replace(/^static\b\s*/, "") : piece);
-  }
-
-  private readKey(key: Expression): void {
-    if (key.type === "Identifier") {
-      this.holes.push({ start: key.start - this.offset, end: key.end - this.offset, name: key.name });
-    } else if (!isWellKnown(key)) {
-      this.problem ??= "a computed member name is a complex expression; assign it to a variable first";
-    }
-  }
-}
-
+const COMPLEX_KEY = "a computed member name is a complex expression; assign it to a variable first";
 const DECORATED =
   "the decorators of its members can't be sent; register() the class, or decorate only the class as a whole";
 const STATIC_PRIVATE =
@@ -128,9 +100,8 @@ function isWellKnown(key: Expression): boolean {
   return key.type !== "CallExpression" || key.arguments.every(argument => argument.type === "Literal");
 }
 
-// Bun compiles `accessor x` to a getter and setter that call helper functions on a WeakMap declared outside the class.
-// An encoded class must include both the helpers and the WeakMap.
-
+// For older targets and in decorated classes, esbuild compiles #private and `accessor` fields to calls of helper
+// functions on a WeakMap declared outside the class. An encoded class must include both the helpers and the WeakMap.
 const HELPERS: Readonly<Record<string, string>> = {
   Add: "(object, slot, value) => { slot.set(object, value); }",
   Get: '(object, slot) => { if (!slot.has(object)) throw new TypeError("it has no such accessor"); return slot.get(object); }',
@@ -139,24 +110,10 @@ const HELPERS: Readonly<Record<string, string>> = {
 
 const HELPER = /^__private(Add|Get|Set)(?:_\w+)?$/;
 const SLOT = /\b__private(?:Add|Get|Set)(?:_\w+)?\(this, ([\p{ID_Start}$_][\p{ID_Continue}$]*)/gu;
+/** The helper that a class with member decorators calls. */
 const DECORATION = /^__runInitializers(?:_\w+)?$/;
 
-/** Whether source text accesses the storage of an `accessor`. */
-function usesSlots(text: string): boolean {
-  return text.search(SLOT) >= 0;
-}
-
-/** Whether a class has member decorators, judging by its free variables. */
-function isDecorated(free: readonly string[]): boolean {
-  return free.some(name => DECORATION.test(name));
-}
-
-/** Whether a class has an instance `accessor`, judging by its free variables. */
-function addsSlots(free: readonly string[]): boolean {
-  return free.some(name => HELPER.exec(name)?.[1] === "Add");
-}
-
-/** Returns the helpers and WeakMaps that a class's accessors need, as a map from name to source text. */
+/** Returns the helpers and WeakMaps that a class's private fields need, as a map from name to source text. */
 function slotsOf(text: string, free: readonly string[]): ReadonlyMap<string, string> {
   const found = new Map<string, string>();
   for (const name of free) {

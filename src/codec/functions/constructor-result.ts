@@ -1,12 +1,10 @@
 import type { AnyNode, Node } from "acorn";
-import { attempt } from "../../base/attempt.ts";
-import { childrenOf, onlyExpression, parse } from "./parser.ts";
+import { childrenOf, parseFunction } from "./parser.ts";
 
 /** Whether a constructor can return a Proxy, judging by its source. Call it only for the class of an actual Proxy. */
 export function mayReturnProxy(type: Function): boolean {
-  const text = `(${Function.prototype.toString.call(type)})`;
-  const parsed = attempt(() => parse(text, "module")) ?? attempt(() => parse(text, "script"));
-  const node = parsed && onlyExpression(parsed.program);
+  const text = Function.prototype.toString.call(type);
+  const node = parseFunction(text)?.node;
   // Functions also return instances when they are called without `new`, or were compiled from a derived class.
   if (node?.type === "FunctionExpression")
     return /\bProxy\b|\breturn [\w$.]+\(this\)/.test(text) && returnsOther(node.body);

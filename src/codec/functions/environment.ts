@@ -1,5 +1,5 @@
 import { isObject } from "../classes/intrinsics.ts";
-import { type CompiledScope, compile, nestedScope } from "./factory.ts";
+import { buildStandalone, type CompiledScope, scopeSource } from "./factory.ts";
 import { LINK, unlinkedImports } from "./live-imports.ts";
 import { type Captures, capturesOf, outers, scopes } from "./runtime.ts";
 import { sharedVariablesOf } from "./shared-variables.ts";
@@ -85,10 +85,10 @@ export class BuiltEnvironment extends Environment {
    */
   build(text: string, strict: boolean): unknown {
     if (this.handle === null && this.outer === null) {
-      this.handle = compile(this.named, text, strict);
+      this.handle = buildStandalone(scopeSource(this.named, text, strict), false) as CompiledScope;
       return this.handle.first;
     }
-    return this.open().evaluate(text, strict);
+    return this.open()[strict ? "strict" : "sloppy"].call(undefined, `(${text}\n)`);
   }
 
   assign(values: readonly unknown[]): void {
@@ -96,8 +96,8 @@ export class BuiltEnvironment extends Environment {
   }
 
   private open(): CompiledScope {
-    this.handle ??=
-      this.outer === null ? compile(this.named, "null", true) : nestedScope(this.named, this.outer as BuiltEnvironment);
+    const outer = (this.outer as BuiltEnvironment | null) ?? { build: buildStandalone };
+    this.handle ??= outer.build(scopeSource(this.named), false) as CompiledScope;
     return this.handle;
   }
 }

@@ -1,7 +1,6 @@
 import type { AnyNode, Node } from "acorn";
-import { attempt } from "../../base/attempt.ts";
 import { escaped } from "../automatic/members.ts";
-import { childrenOf, onlyExpression, parse } from "./parser.ts";
+import { childrenOf, parseFunction } from "./parser.ts";
 import { sourceOf } from "./source.ts";
 
 /** Text before an argument that follows `this`. Compilers for ES5 call it `_this` in a derived class. */
@@ -13,10 +12,9 @@ const AFTER_THIS = String.raw`(?<!\.(?:assign|apply|bind|call|set|definePropert\
  * functions, so this goes by the form of the calls.
  */
 export function declaresPrivateMembers(type: Function): boolean {
-  const text = `(${Function.prototype.toString.call(type)})`;
-  const parsed = attempt(() => parse(text, "module")) ?? attempt(() => parse(text, "script"));
-  const node = parsed && onlyExpression(parsed.program);
-  if (!node) return false;
+  const parsed = parseFunction(Function.prototype.toString.call(type));
+  if (parsed === null) return false;
+  const { node, wrapped: text } = parsed;
   const methods = node.type === "ClassExpression" ? node.body.body.filter(m => m.type === "MethodDefinition") : null;
   if (methods?.some(method => !method.static && method.key.type === "PrivateIdentifier")) return true;
   const ctor = methods === null ? node : methods.find(method => method.kind === "constructor");

@@ -6,9 +6,9 @@ import { attempt } from "../../base/attempt.ts";
 import { helperNamed, namesFunction } from "./compiler-helpers.ts";
 import { applyEdits, type Edit } from "./edits.ts";
 import { captured, type Environment } from "./environment.ts";
-import { onlyExpression, parentsOf, parse } from "./parser.ts";
+import { parseFunction, WRAPPER_LENGTH } from "./parser.ts";
 import { shorthandsOf, withSharing } from "./shared-variables.ts";
-import { cachedSource, KIND, type Source, sourceOf } from "./source.ts";
+import { cachedSource, type Source, sourceOf } from "./source.ts";
 
 /** Such a name may equal the key of another variable by chance. */
 const isMinified = (name: string): boolean => name.length <= 2;
@@ -38,7 +38,7 @@ function sourceIn(environment: Environment | null, source: Source): Source {
 
 /** Returns `[expression, key]` for each property of the object literal that a thunk returns. */
 function keysOf(thunk: string): [string, string][] {
-  const { body } = Object(attempt(() => onlyExpression(parse(`(${thunk})`, "script").program)));
+  const { body } = Object(parseFunction(thunk, true)?.node);
   const returned: AnyNode | undefined = body?.body?.[0]?.argument ?? body;
   return (returned?.type === "ObjectExpression" ? returned.properties : []).flatMap(property => {
     if (property.type !== "Property" || property.computed || property.key.type !== "Identifier") return [];
@@ -57,10 +57,8 @@ function pathOf(node: AnyNode): string | undefined {
   return isPath ? `${pathOf(node.object)}.${pathOf(node.property)}` : undefined;
 }
 
-function restore({ text, kind, strict }: Source, missing: string[], keys: ReadonlyMap<unknown, string>): string {
-  const wrapped = kind === KIND.expression ? `( ${text}\n)` : `({${text}})`;
-  const { program, scopes, outermost } = parse(wrapped, strict ? "module" : "script");
-  const parents = parentsOf(program);
+function restore({ text, strict }: Source, missing: string[], keys: ReadonlyMap<unknown, string>): string {
+  const { wrapped, parents, scopes, outermost } = parseFunction(text, !strict)!;
   const edits = new Map<number, Edit>();
   const shorthands = shorthandsOf(parents);
   const replace = ({ start, end }: AnyNode, text: string) =>
@@ -91,5 +89,5 @@ function restore({ text, kind, strict }: Source, missing: string[], keys: Readon
     if (restored.has(name))
       for (const node of [...identifiers, ...references.map(use => use.identifier)])
         replace(node as Identifier, `${name}$plasmid`);
-  return applyEdits(wrapped, [...edits.values()]).slice(2, -2);
+  return applyEdits(wrapped, [...edits.values()]).slice(WRAPPER_LENGTH, -WRAPPER_LENGTH);
 }

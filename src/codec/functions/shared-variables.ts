@@ -5,9 +5,9 @@ import type { AnyNode, Identifier } from "acorn";
 import { attempt } from "../../base/attempt.ts";
 import { applyEdits, type Edit } from "./edits.ts";
 import { LINK } from "./live-imports.ts";
-import { onlyExpression, parentsOf, parse } from "./parser.ts";
+import { parseFunction, WRAPPER_LENGTH } from "./parser.ts";
 import { type Captures, listVariables, type Settable, settable, settables, type Variable } from "./runtime.ts";
-import { cachedSource, KIND, type Source } from "./source.ts";
+import { cachedSource, type Source } from "./source.ts";
 
 export interface Box {
   $shared: unknown;
@@ -74,13 +74,10 @@ export function withSharing(source: Source, accesses: ReadonlyMap<string, string
   return cachedSource(key, () => share(source, accesses), !source.strict);
 }
 
-function share({ text, kind, strict, holes }: Source, accesses: ReadonlyMap<string, string>): string {
-  const wrapped = kind === KIND.expression ? `( ${text}\n)` : `({${text}})`;
-  const { program, scopes, outermost } = parse(wrapped, strict ? "module" : "script");
-  const parents = parentsOf(program);
+function share({ text, strict, holes }: Source, accesses: ReadonlyMap<string, string>): string {
+  const { wrapped, node: root, parents, scopes, outermost } = parseFunction(text, !strict)!;
   const uses = outermost.through.map(({ identifier }) => identifier as Identifier);
   const edits: Edit[] = [];
-  const root = onlyExpression(program)!;
   // The name of a reassigned function declaration would hide its box.
   if (root.type === "FunctionExpression" && root.id && accesses.has(root.id.name)) {
     edits.push({ start: root.id.start, end: root.id.end, text: "" });
@@ -89,7 +86,7 @@ function share({ text, kind, strict, holes }: Source, accesses: ReadonlyMap<stri
   const statements = new Set(parents.keys().flatMap(node => (node.type === "ExpressionStatement" ? [node.start] : [])));
   const shorthands = shorthandsOf(parents);
   // The encoder replaces the computed keys of a class with their values.
-  const keys = new Set(holes.map(hole => hole.start + 2));
+  const keys = new Set(holes.map(hole => hole.start + WRAPPER_LENGTH));
   const replace = ({ start, end }: AnyNode, text: string) => edits.push({ start, end, text });
   // In `{ count = 0 } = options`, the analysis lists one name twice.
   for (const use of new Set(uses)) {
@@ -109,7 +106,7 @@ function share({ text, kind, strict, holes }: Source, accesses: ReadonlyMap<stri
       else replace(use, shorthands.has(start) ? `${name}: ${access}` : access);
     }
   }
-  return applyEdits(wrapped, edits).slice(2, -2);
+  return applyEdits(wrapped, edits).slice(WRAPPER_LENGTH, -WRAPPER_LENGTH);
 }
 
 /** Returns the offsets of the properties that are written as `{ name }`. */

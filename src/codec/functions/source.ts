@@ -1,9 +1,9 @@
 import type { Expression, Function as FunctionNode, ObjectExpression, Property } from "acorn";
-import type { Scope } from "eslint-scope";
+
 import { analyseClass, type ClassFindings, withSlots } from "./class-analysis.ts";
 import { applyEdits, type Edit } from "./edits.ts";
 import { freeNames, IMPORT_META, lengthOf, lexicalUses, type Range } from "./lexical.ts";
-import { onlyExpression, type Parsed, parse } from "./parser.ts";
+import { inSource, type Parsed, parseFunction } from "./parser.ts";
 
 /** The syntactic form of a function's source, which determines how to evaluate it. Part of the wire format. */
 export const KIND = { expression: 0, method: 1, getter: 2, setter: 3 } as const;
@@ -58,15 +58,9 @@ function isSloppy(fn: Function): boolean {
 }
 
 function analyse(text: string, sloppy: boolean): Source {
-  const attempts = sloppy ? ([false] as const) : ([true, false] as const);
-  for (const strict of attempts) {
-    for (const method of [false, true]) {
-      const prefix = method ? "({" : "(";
-      const parsed = tryParse(prefix + text + (method ? "\n})" : "\n)"), strict);
-      const found = parsed && analyseParsed(text, parsed, prefix.length, strict);
-      if (found) return found;
-    }
-  }
+  const parsed = parseFunction(text, sloppy);
+  const found = parsed && analyseParsed(text, parsed);
+  if (found) return found;
   const reason = text.startsWith("#")
     ? "a #private method can't be used outside its class; send the class, or an instance of it"
     : "its source is not a standalone function (does it use #private members?); send the class it belongs to";
@@ -92,35 +86,26 @@ const EMPTY: Source = {
   holes: [],
 };
 
-function tryParse(text: string, strict: boolean): Parsed | null {
-  try {
-    return parse(text, strict ? "module" : "script");
-  } catch (error) {
-    if (error instanceof SyntaxError) return null;
-    throw error;
-  }
-}
-
-function analyseParsed(text: string, parsed: Parsed, offset: number, strict: boolean): Source | null {
-  const node = onlyExpression(parsed.program);
+function analyseParsed(text: string, parsed: Parsed): Source | null {
+  const { node, strict } = parsed;
   const base = { ...EMPTY, text, strict };
-  switch (node?.type) {
+  switch (node.type) {
     case "ClassExpression":
-      return { ...base, isClass: true, ...analyseClass(text, node, parsed.outermost, offset) };
+      return { ...base, isClass: true, ...analyseClass(text, node, parsed) };
     case "FunctionExpression":
     case "ArrowFunctionExpression":
-      return analyseFunction(base, node, parsed.outermost);
+      return analyseFunction(base, node, parsed);
     case "ObjectExpression":
-      return analyseMethod(base, node, parsed.outermost, offset);
+      return analyseMethod(base, node, parsed);
     default:
       return null;
   }
 }
 
-function analyseFunction(base: Source, node: FunctionNode, scope: Scope): Source {
+function analyseFunction(base: Source, node: FunctionNode, parsed: Parsed): Source {
   const uses = lexicalUses(node);
   const isArrow = node.type === "ArrowFunctionExpression";
-  const free = freeNames(scope, []);
+  const free = freeNames(parsed, []);
   let problem: string | null = null;
   if (uses.importMeta) problem = IMPORT_META;
   else if (isArrow && uses.super) problem = SUPER;
@@ -133,7 +118,7 @@ function analyseFunction(base: Source, node: FunctionNode, scope: Scope): Source
 
 const SUPER = "it uses super, which belongs to its class; send the class, or an instance of it";
 
-function analyseMethod(base: Source, object: ObjectExpression, scope: Scope, offset: number): Source | null {
+function analyseMethod(base: Source, object: ObjectExpression, parsed: Parsed): Source | null {
   const property = object.properties[0] as Property | undefined;
   if (object.properties.length !== 1 || property?.type !== "Property") return null;
   if (!property.method && property.kind === "init") return null;
@@ -144,12 +129,12 @@ function analyseMethod(base: Source, object: ObjectExpression, scope: Scope, off
   const skipped: Range[] = [];
   if (property.computed) {
     // Replace the computed key with a dummy. The decoder restores the method's name from its `name` property.
-    edits.push({ start: property.key.start - offset, end: property.key.end - offset, text: '"computed"' });
+    edits.push({ ...inSource(property.key), text: '"computed"' });
     skipped.push(property.key);
   }
   const problem = uses.importMeta ? IMPORT_META : uses.super ? SUPER : null;
   const name = property.computed ? null : methodName(property.key as Expression, kind);
-  const free = freeNames(scope, skipped);
+  const free = freeNames(parsed, skipped);
   return { ...base, kind, free, problem, edits, name, length: lengthOf(fn) };
 }
 
@@ -172,8 +157,6 @@ export function keyText(key: unknown): string | null {
   if (typeof key !== "symbol") return null;
   const registered = Symbol.keyFor(key);
   if (registered !== undefined) return `Symbol.for(${JSON.stringify(registered)})`;
-  for (const name of Object.getOwnPropertyNames(Symbol)) {
-    if ((Symbol as unknown as Record<string, unknown>)[name] === key) return `Symbol.${name}`;
-  }
-  return null;
+  const name = Object.getOwnPropertyNames(Symbol).find(name => Reflect.get(Symbol, name) === key);
+  return name === undefined ? null : `Symbol.${name}`;
 }

@@ -7,8 +7,14 @@ import { engineClassName } from "../classes/engine-classes.ts";
 import { nameOf } from "../classes/names.ts";
 import { nativeAncestor, rebuildAdvice } from "../classes/unsupported-reasons.ts";
 import { hasAccessors } from "../types/property.ts";
-import { constructedProxyReason, disposalReason, sentinelReason } from "./outside-state.ts";
-import { hasLookingGetters, heldProxyReason, hiddenStateReason, weakStateReason } from "./private-state.ts";
+import { disposalReason, sentinelReason } from "./outside-state.ts";
+import {
+  constructedProxyReason,
+  hasLookingGetters,
+  heldProxyReason,
+  hiddenStateReason,
+  weakStateReason,
+} from "./private-state.ts";
 import type { Sentinel } from "./sentinels.ts";
 
 /** What holds for all instances of a class. */

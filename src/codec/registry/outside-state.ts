@@ -44,26 +44,6 @@ function methodOf(value: object, key: string | symbol): Callable | undefined {
   return undefined;
 }
 
-/** For an instance that is a Proxy. One that was added later, as by Vue's `reactive`, is nothing that its class relies on. */
-export function constructedProxyReason(value: object, type: Callable): string | null {
-  return constructsProxy(type)
-    ? `its constructor returns a Proxy, whose traps a copy would lack; ${rebuildAdvice(value)}`
-    : null;
-}
-
-const proxyClasses = new WeakMap<Callable, boolean>();
-
-function constructsProxy(type: unknown): boolean {
-  return typeof type === "function" && proxyClasses.getOrInsertComputed(type as Callable, findProxyConstructor);
-}
-
-function findProxyConstructor(type: Callable): boolean {
-  if (isNative(type)) return false;
-  const { mayReturnProxy } =
-    require("../functions/constructor-result.ts") as typeof import("../functions/constructor-result.ts");
-  return mayReturnProxy(type) || constructsProxy(Object.getPrototypeOf(type));
-}
-
 export function sentinelReason(value: object, sentinels: readonly Sentinel[]): string | null {
   const partAt = (key: string): unknown => Object.getOwnPropertyDescriptor(value, key)?.value;
   const held = sentinels.find(({ key, resembles }) => isObject(partAt(key)) && resembles(partAt(key) as object));

@@ -102,6 +102,18 @@ export function weakStateReason(value: object): string {
   return `its class has #private members or keeps state in a WeakMap, which a copy would lack; ${rebuildAdvice(value)}`;
 }
 
+const constructsProxy = inheritedTest(/\breturn\b/, type =>
+  (require("../functions/constructor-result.ts") as typeof import("../functions/constructor-result.ts")).mayReturnProxy(
+    type,
+  ),
+);
+
+/** For an instance that is a Proxy. One that was added later, as by Vue's `reactive`, is nothing that its class relies on. */
+export function constructedProxyReason(value: object, type: Callable): string | null {
+  if (!constructsProxy(type)) return null;
+  return `its constructor returns a Proxy, whose traps a copy would lack; ${rebuildAdvice(value)}`;
+}
+
 /** A Mongoose document has a Proxy for each array. */
 export function heldProxyReason(value: object): string | null {
   if (!holds(value, types.isProxy)) return null;
