@@ -120,19 +120,31 @@ function encodeWith(value: unknown, options: EncodeOptions, blobs: Blobs | null 
     );
   }
   const threshold = thresholdOf(options.bufferThreshold);
-  const bufferThreshold = buffers === undefined ? Number.POSITIVE_INFINITY : threshold;
+
   const startLength = buffers?.length ?? 0;
-  if (startLength === 0 && blobs === null && allowsReuse(options)) {
-    return encodeCached(value, options, buffers, bufferThreshold);
+  // Only the constructor can set these options.
+  const isCached =
+    shared === undefined &&
+    (bufferFilter ?? references ?? code ?? errorStacks ?? plainErrors ?? automaticNames) === undefined;
+  const encoder =
+    (isCached && cachedOptionsEncoder) ||
+    new Encoder({ bufferFilter, references, code, errorStacks, plainErrors, shared, automaticNames });
+  if (isCached) cachedOptionsEncoder = null;
+  try {
+    encoder.bufferThreshold = buffers === undefined ? Number.POSITIVE_INFINITY : threshold;
+    encoder.identity = options.identity !== false;
+    encoder.attachment = blobs;
+    if (startLength > 0) encoder.before = BufferList.of(buffers!);
+    const message = encoder.encode(value);
+    // A message with Blob placeholders is discarded, and the value is encoded again after the reads.
+    if (buffers !== undefined && blobs?.incomplete !== true) appendBuffers(buffers, startLength, encoder.buffers);
+    return message;
+  } finally {
+    // A cached encoder must retain nothing of the caller's.
+    encoder.attachment = encoder.before = null;
+    if (encoder.buffers.length > 0) encoder.buffers.length = 0;
+    if (isCached) cachedOptionsEncoder = encoder;
   }
-  const fixed = { bufferFilter, references, code, errorStacks, plainErrors, shared, automaticNames };
-  const encoder = new Encoder({ ...fixed, bufferThreshold, identity: options.identity });
-  encoder.attachment = blobs;
-  if (buffers !== undefined && startLength > 0) encoder.before = BufferList.of(buffers);
-  const message = encoder.encode(value);
-  // A message with Blob placeholders is discarded, and the value is encoded again after the reads.
-  if (buffers !== undefined && blobs?.incomplete !== true) appendBuffers(buffers, startLength, encoder.buffers);
-  return message;
 }
 
 /** Appends a message's buffers to the caller's list. `startLength` is the list's length when encoding began. */
@@ -142,32 +154,4 @@ function appendBuffers(buffers: Uint8Array[], startLength: number, added: readon
     throw new EncodeError("a getter modified `buffers` during encoding; use a separate list in the getter", "$");
   }
   for (const buffer of added) buffers.push(buffer);
-}
-
-/** Whether the options allow reusing a cached encoder: none of those that only the constructor can set is given. */
-function allowsReuse(options: EncodeOptions): boolean {
-  const { bufferFilter, references, code, errorStacks, plainErrors, shared, automaticNames } = options;
-  if (bufferFilter !== undefined || references !== undefined || shared !== undefined) return false;
-  return code === undefined && errorStacks === undefined && plainErrors === undefined && automaticNames === undefined;
-}
-
-/** Encodes with the cached encoder, and moves its out-of-band buffers to `buffers` so that it does not retain them. */
-function encodeCached(
-  value: unknown,
-  options: EncodeOptions,
-  buffers: Uint8Array[] | undefined,
-  bufferThreshold: number,
-): Uint8Array<ArrayBuffer> {
-  const encoder = cachedOptionsEncoder ?? new Encoder();
-  encoder.identity = options.identity !== false;
-  cachedOptionsEncoder = null;
-  encoder.bufferThreshold = bufferThreshold;
-  try {
-    const message = encoder.encode(value);
-    if (buffers !== undefined) appendBuffers(buffers, 0, encoder.buffers);
-    return message;
-  } finally {
-    if (encoder.buffers.length > 0) encoder.buffers.length = 0;
-    cachedOptionsEncoder = encoder;
-  }
 }

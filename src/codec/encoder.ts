@@ -74,14 +74,8 @@ export const ENCODING_NAMES = {
 
 const OPTION_NAMES = new OptionNames<EncoderOptions>("Encoder", { ...ENCODING_NAMES, acceptReferences: "boolean" });
 
-/** @internal Is notified of the messages of all encoders. */
-export interface EncodeObserver {
-  started(value: unknown): void;
-  encoded(message: Uint8Array, buffers: readonly Uint8Array[]): void;
-  /** The message did not fit the target of `encodeInto`. */
-  outgrewBuffer(): void;
-  failed(error: unknown): void;
-}
+/** @internal Wraps the encoding of each message. `encode` throws `FULL` if that does not fit the target of `encodeInto`. */
+export type EncodeObserver = (value: unknown, encode: () => { message: Uint8Array; buffers: Uint8Array[] }) => void;
 
 let observer: EncodeObserver | undefined;
 
@@ -160,14 +154,8 @@ export class Encoder extends ValueWriter {
   encode(value: unknown): Uint8Array<ArrayBuffer> {
     if (this.active) return this.encodeReentrant(value);
     if (this.fixed) this.useOwn();
-    observer?.started(value);
     try {
-      const message = this.takeMessage(this.run(value));
-      observer?.encoded(message, this.buffers);
-      return message;
-    } catch (error) {
-      observer?.failed(error);
-      throw error;
+      return this.takeMessage(this.run(value));
     } finally {
       this.recycle();
     }
@@ -199,17 +187,10 @@ export class Encoder extends ValueWriter {
   encodeInto(value: unknown, target: Uint8Array): number {
     if (this.active) return -1;
     this.useTarget(target);
-    observer?.started(value);
     try {
-      const end = this.run(value);
-      observer?.encoded(target.subarray(0, end), this.buffers);
-      return end;
+      return this.run(value);
     } catch (error) {
-      if (error === FULL) {
-        observer?.outgrewBuffer();
-        return -1;
-      }
-      observer?.failed(error);
+      if (error === FULL) return -1;
       throw error;
     }
   }
@@ -222,20 +203,25 @@ export class Encoder extends ValueWriter {
     if (this.active) return this.encodeReentrant(value);
     this.useTarget(target);
     this.mayOutgrow = true;
-    observer?.started(value);
     try {
       const end = this.run(value);
-      observer?.encoded(this.bytes.subarray(0, end), this.buffers);
       return this.fixed ? end : this.bytes.subarray(0, end);
-    } catch (error) {
-      observer?.failed(error);
-      throw error;
     } finally {
       this.endOutgrowing();
     }
   }
 
-  private run(value: unknown): number {
+  private runObserved(value: unknown, observe: EncodeObserver): number {
+    let end = 0;
+    observe(value, () => {
+      end = this.run(value, true);
+      return { message: this.takeMessage(end), buffers: this.buffers };
+    });
+    return end;
+  }
+
+  private run(value: unknown, isObserved = false): number {
+    if (observer !== undefined && !isObserved) return this.runObserved(value, observer);
     if (ArrayBuffer.isView(value) && isPlainBytes(value) && value.length < this.bufferThreshold)
       return this.writeOnlyBytes(value);
     this.automatic.reset();

@@ -65,29 +65,16 @@ export class BufferRanges {
     return this.offsets[range]! + start - this.starts[range]!;
   }
 
-  pieces(): Iterable<Uint8Array> {
-    return this.isExact ? [this.copy()] : this.ranges();
-  }
-
-  private *ranges(): Generator<Uint8Array, void> {
-    for (let i = 0; i < this.starts.length; i++) {
-      yield new Uint8Array(this.buffer, this.starts[i]!, this.ends[i]! - this.starts[i]!);
-    }
+  pieces(): Uint8Array[] {
+    if (this.isExact) return [this.copy()];
+    return this.starts.map((start, i) => new Uint8Array(this.buffer, start, this.ends[i]! - start));
   }
 
   /** Concatenates the ranges into a new buffer. */
   copy(): Uint8Array {
     const copy = new Uint8Array(this.bytes);
-    if (this.isExact) {
-      for (const [start, end] of this.views)
-        copy.set(new Uint8Array(this.buffer, start, end - start), this.offsetOf(start));
-      return copy;
-    }
-    let at = 0;
-    for (const piece of this.ranges()) {
-      copy.set(piece, at);
-      at += piece.length;
-    }
+    const ranges = this.isExact ? this.views : this.starts.map((start, i) => [start, this.ends[i]!] as const);
+    for (const [start, end] of ranges) copy.set(new Uint8Array(this.buffer, start, end - start), this.offsetOf(start));
     return copy;
   }
 }

@@ -1,14 +1,19 @@
 import type { EncodeObserver } from "../encoder.ts";
+import { FULL } from "../wire/output.ts";
 import { show } from "./failure.ts";
 import { grouped, treeLines } from "./print-tree.ts";
 
 /** Logs all encoding to stderr: a summary per message at level 1, plus its structure at level 2 and above. */
 export function debugLog(level: number): EncodeObserver {
-  return {
-    started: value => log(`encoding ${show(value)}`),
-    encoded: (message, buffers) => logMessage(message, buffers, level),
-    outgrewBuffer: () => log("it did not fit"),
-    failed: error => log(`failed: ${error instanceof Error ? error.message : String(error)}`),
+  return (value, encode) => {
+    log(`encoding ${show(value)}`);
+    try {
+      const { message, buffers } = encode();
+      logMessage(message, buffers, level);
+    } catch (error) {
+      log(error === FULL ? "it did not fit" : `failed: ${error instanceof Error ? error.message : String(error)}`);
+      throw error;
+    }
   };
 }
 

@@ -54,29 +54,18 @@ export function readDates(decoder: ValueDecoder, size: number): Date[] {
   const start = decoder.p;
   const kind = decoder.readByte();
   if (kind !== KIND_FLOAT64 && kind !== KIND_UINT32) decoder.fail(`a list of dates of kind ${kind}`, start);
-  const count = (size - 1) / (kind === KIND_UINT32 ? 4 : 8);
+  const width = kind === KIND_UINT32 ? 4 : 8;
+  const count = (size - 1) / width;
   if (!Number.isInteger(count)) decoder.fail(`${size - 1} bytes is not a whole number of dates`, start);
   decoder.chargeElements(count);
   decoder.p = start + size;
-  const dates = kind === KIND_UINT32 ? readSeconds(decoder, start + 1, count) : readTimes(decoder, start + 1, count);
-  decoder.trackAll(dates);
-  return dates;
-}
-
-function readSeconds(decoder: ValueDecoder, p: number, count: number): Date[] {
   const view = decoder.dataView();
   const dates: Date[] = new Array(count);
-  for (let i = 0; i < count; i++, p += 4) dates[i] = new EngineDate(view.getUint32(p, true) * 1000);
-  return dates;
-}
-
-function readTimes(decoder: ValueDecoder, p: number, count: number): Date[] {
-  const view = decoder.dataView();
-  const dates: Date[] = new Array(count);
-  for (let i = 0; i < count; i++, p += 8) {
-    const time = view.getFloat64(p, true);
+  for (let i = 0, p = start + 1; i < count; i++, p += width) {
+    const time = width === 4 ? view.getUint32(p, true) * 1000 : view.getFloat64(p, true);
     if (Math.abs(time) > MAX_DATE_MS) decoder.fail("a date outside the range of Date", p);
     dates[i] = new EngineDate(time);
   }
+  decoder.trackAll(dates);
   return dates;
 }

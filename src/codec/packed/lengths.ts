@@ -29,20 +29,11 @@ export function readLengths(decoder: ValueDecoder): Lengths {
   if (kind !== KIND_UINT8 && kind !== KIND_UINT16) decoder.fail(`invalid length kind ${kind} in a packed list`, start);
   const count = decoder.readUint();
   decoder.chargeElements(count);
-  return kind === KIND_UINT8 ? readBytes(decoder, count) : readWords(decoder, count);
-}
-
-function readBytes(decoder: ValueDecoder, count: number): Lengths {
   const { bytes, end, p } = decoder;
-  if (end - p < count) decoder.truncated();
-  decoder.p = p + count;
-  return { of: new Uint8Array(bytes.buffer, bytes.byteOffset + p, count), none: NULL_8 };
-}
-
-function readWords(decoder: ValueDecoder, count: number): Lengths {
-  const { end, p } = decoder;
-  if (end - p < count * 2) decoder.truncated();
-  decoder.p = p + count * 2;
+  const size = kind === KIND_UINT8 ? count : count * 2;
+  if (end - p < size) decoder.truncated();
+  decoder.p = p + size;
+  if (kind === KIND_UINT8) return { of: new Uint8Array(bytes.buffer, bytes.byteOffset + p, count), none: NULL_8 };
   const view = decoder.dataView();
   const of = new Uint16Array(count);
   for (let i = 0; i < count; i++) of[i] = view.getUint16(p + i * 2, true);

@@ -1,3 +1,4 @@
+import { attempt } from "../../base/attempt.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
 import type { Callable } from "../classes/callable.ts";
 import { engineClassName, formDataOf, isSafeBuilder } from "../classes/engine-classes.ts";
@@ -210,23 +211,13 @@ const classes = new WeakMap<Callable, boolean>();
 
 /** Whether a callable must be invoked with `new`. ES5-style constructor functions are called without it. */
 function isClass(callable: Callable): boolean {
-  let known = classes.get(callable);
-  if (known === undefined) {
-    known =
-      /^class\b/.test(Function.prototype.toString.call(callable)) || (isNative(callable) && isConstructor(callable));
-    classes.set(callable, known);
-  }
-  return known;
+  return classes.getOrInsertComputed(callable, needsNew);
 }
 
-function isConstructor(callable: Callable): boolean {
-  try {
-    // Test whether the callable is a constructor without running it, by passing it only as `new.target`.
-    Reflect.construct(Object, [], callable);
-    return true;
-  } catch {
-    return false;
-  }
+function needsNew(callable: Callable): boolean {
+  if (/^class\b/.test(Function.prototype.toString.call(callable))) return true;
+  // Test whether the callable is a constructor without running it, by passing it only as `new.target`.
+  return isNative(callable) && attempt(() => Reflect.construct(Object, [], callable)) !== undefined;
 }
 
 export const formData: Composite = {

@@ -3,20 +3,9 @@ import { engineClass, getterOf } from "../classes/intrinsics.ts";
 import type { Builtin, Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 
-const { prototype } = engineClass<RegExpConstructor>("RegExp");
+const EngineRegExp = engineClass<RegExpConstructor>("RegExp");
+const { prototype } = EngineRegExp;
 const sourceOf = getterOf<RegExp, string>(prototype, "source");
-/** Flag getters in canonical order. The `flags` getter is unsafe, because it reads overridable properties. */
-const FLAGS = [
-  ["d", "hasIndices"],
-  ["g", "global"],
-  ["i", "ignoreCase"],
-  ["m", "multiline"],
-  ["s", "dotAll"],
-  ["u", "unicode"],
-  ["v", "unicodeSets"],
-  ["y", "sticky"],
-].map(([flag, name]) => [flag!, getterOf<RegExp, boolean>(prototype, name!)] as const);
-
 const MAX_FREE_NAMES = 50;
 /** Estimated compile time per pair of named groups, since JavaScriptCore compares every name with every other. */
 const MS_PER_PAIR = 80e-6;
@@ -30,12 +19,9 @@ function countOf(text: string, needle: string): number {
 const allFlags = getterOf<RegExp, string>(prototype, "flags");
 
 function flagsOf(value: RegExp): string {
-  // Fast path: no subclass, and no own property except `lastIndex`.
+  // The getter reads properties that a subclass or the object may override. The constructor copies the internal slots.
   const isBare = Reflect.ownKeys(value).length === 1 && Object.getPrototypeOf(value) === prototype;
-  if (isBare) return allFlags.call(value);
-  let flags = "";
-  for (const [flag, has] of FLAGS) if (has.call(value)) flags += flag;
-  return flags;
+  return allFlags.call(isBare ? value : new EngineRegExp(value));
 }
 
 /** A RegExp: `[source, flags]`, plus `lastIndex` if it is not 0. */

@@ -7,6 +7,13 @@ import type { EncodeContext } from "../context.ts";
 import * as c from "../wire/constants.ts";
 import { failResized } from "../wire/deferred-chunks.ts";
 
+/** A view as the message has it: its `bytes` start at the offset `at` of the buffer that is written. */
+interface WrittenView {
+  readonly kind: number;
+  readonly at: number;
+  readonly bytes: number;
+}
+
 /** A view of the bytes `[start, end)` of a buffer. */
 interface ViewRange {
   readonly buffer: ArrayBuffer;
@@ -27,8 +34,8 @@ export function writeInline(encoder: EncodeContext, kind: number, own: Uint8Arra
 
 /** Writes a view that covers all of `own`, which goes out of band. */
 export function writeOutOfBand(encoder: EncodeContext, kind: number, own: Uint8Array, p: number): number {
-  const { length } = own;
-  return writeIndexed(encoder, at => writeOutOfBandView(encoder, kind, 0, length, own, at), p);
+  const view = { kind, at: 0, bytes: own.length };
+  return writeIndexed(encoder, q => writeOutOfBandView(encoder, view, own, q), p);
 }
 
 /** Writes an ArrayBuffer, out of band or inline. */
@@ -46,14 +53,11 @@ function writeIndexed(encoder: EncodeContext, write: (p: number) => number, p: n
 /** Writes a view whose buffer is already in the message. */
 export function writeViewWithBackReference(
   encoder: EncodeContext,
-  kind: number,
-  at: number,
-  bytes: number,
+  view: WrittenView,
   number: number,
   p: number,
 ): number {
-  const q = writeShortView(encoder, kind, at, bytes / ELEMENT_BYTES[kind]!, p);
-  return closeShortView(encoder, p, encoder.writeBackReference(number, q));
+  return closeShortView(encoder, p, encoder.writeBackReference(number, writeShortView(encoder, view, p)));
 }
 
 /** Writes a view on a buffer of which only `extent` is encoded. */
@@ -64,64 +68,34 @@ export function writeRange(encoder: EncodeContext, range: ViewRange, extent: Ext
 function writeInExtent(encoder: EncodeContext, range: ViewRange, extent: Extent, p: number): number {
   const { buffer, kind, start, end, number } = range;
   const { ranges } = extent;
-  const at = ranges === null ? start - extent.start : ranges.offsetOf(start);
-  const bytes = end - start;
-  if (number >= 0) return writeViewWithBackReference(encoder, kind, at, bytes, number, p);
+  const view = { kind, at: ranges === null ? start - extent.start : ranges.offsetOf(start), bytes: end - start };
+  if (number >= 0) return writeViewWithBackReference(encoder, view, number, p);
   if (isDetached(buffer)) failResized();
-  if (ranges !== null) return writeCompacted(encoder, kind, at, bytes, ranges, p);
+  if (ranges !== null) return writeCompacted(encoder, view, ranges, p);
   const all = new Uint8Array(buffer, extent.start, extent.end - extent.start);
-  if (encoder.isOutOfBand(buffer, extent.start, extent.end))
-    return writeOutOfBandView(encoder, kind, at, bytes, all, p);
-  if (all.length === bytes) return writeInline(encoder, kind, all, p);
-  return writeWithBuffer(encoder, kind, at, bytes, all.length, [all], p);
+  if (encoder.isOutOfBand(buffer, extent.start, extent.end)) return writeOutOfBandView(encoder, view, all, p);
+  return all.length === view.bytes ? writeInline(encoder, kind, all, p) : writeWithBuffer(encoder, view, [all], p);
 }
 
 /** Writes a view whose buffer is compacted to `ranges`, omitting the gaps between its views. */
-function writeCompacted(
-  encoder: EncodeContext,
-  kind: number,
-  at: number,
-  bytes: number,
-  ranges: BufferRanges,
-  p: number,
-): number {
+function writeCompacted(encoder: EncodeContext, view: WrittenView, ranges: BufferRanges, p: number): number {
   if (ranges.bytes >= encoder.bufferThreshold) {
     const copy = ranges.copy();
     if (encoder.isOutOfBand(copy.buffer as ArrayBuffer, 0, copy.length))
-      return writeOutOfBandView(encoder, kind, at, bytes, copy, p);
+      return writeOutOfBandView(encoder, view, copy, p);
   }
-  return writeWithBuffer(encoder, kind, at, bytes, ranges.bytes, ranges.pieces(), p);
+  return writeWithBuffer(encoder, view, ranges.pieces(), p);
 }
 
-function writeOutOfBandView(
-  encoder: EncodeContext,
-  kind: number,
-  at: number,
-  bytes: number,
-  all: Uint8Array,
-  p: number,
-): number {
-  const q = writeShortView(encoder, kind, at, bytes / ELEMENT_BYTES[kind]!, p);
+function writeOutOfBandView(encoder: EncodeContext, view: WrittenView, all: Uint8Array, p: number): number {
+  const q = writeShortView(encoder, view, p);
   return closeShortView(encoder, p, encoder.writeIndexExt(c.EXT_OUT_OF_BAND, encoder.addOutOfBand(all), q));
 }
 
-/** Writes a view with a nested buffer of `size` bytes, concatenated from `pieces`. */
-function writeWithBuffer(
-  encoder: EncodeContext,
-  kind: number,
-  at: number,
-  bytes: number,
-  size: number,
-  pieces: Iterable<Uint8Array>,
-  p: number,
-): number {
-  let q = writeViewFields(
-    encoder,
-    kind,
-    at,
-    bytes / ELEMENT_BYTES[kind]!,
-    encoder.writeOpenExtHeader(c.EXT_VIEW, 0, p),
-  );
+/** Writes a view with a nested buffer, which is concatenated from `pieces`. */
+function writeWithBuffer(encoder: EncodeContext, view: WrittenView, pieces: readonly Uint8Array[], p: number): number {
+  const size = pieces.reduce((sum, piece) => sum + piece.length, 0);
+  let q = writeViewFields(encoder, view, encoder.writeOpenExtHeader(c.EXT_VIEW, 0, p));
   q = encoder.writeExtHeader(c.EXT_BUFFER, size, q);
   for (const piece of pieces) q = encoder.writeBytes(piece, q);
   encoder.closeExt(p, q);
@@ -129,17 +103,11 @@ function writeWithBuffer(
 }
 
 /** Writes the start of a view whose buffer follows as an index. Such a view always fits a one-byte size (ext 8). */
-export function writeShortView(
-  encoder: EncodeContext,
-  kind: number,
-  byteOffset: number,
-  length: number,
-  p: number,
-): number {
+export function writeShortView(encoder: EncodeContext, view: WrittenView, p: number): number {
   encoder.ensure(p, 3);
   encoder.bytes[p] = c.EXT8;
   encoder.bytes[p + 2] = c.EXT_VIEW;
-  return writeViewFields(encoder, kind, byteOffset, length, p + 3);
+  return writeViewFields(encoder, view, p + 3);
 }
 
 export function closeShortView(encoder: EncodeContext, start: number, p: number): number {
@@ -147,6 +115,6 @@ export function closeShortView(encoder: EncodeContext, start: number, p: number)
   return p;
 }
 
-function writeViewFields(encoder: EncodeContext, kind: number, byteOffset: number, length: number, p: number): number {
-  return encoder.writeUint(length, encoder.writeUint(byteOffset, encoder.writeByte(kind, p)));
+function writeViewFields(encoder: EncodeContext, { kind, at, bytes }: WrittenView, p: number): number {
+  return encoder.writeUint(bytes / ELEMENT_BYTES[kind]!, encoder.writeUint(at, encoder.writeByte(kind, p)));
 }

@@ -119,7 +119,7 @@ export const view: Leaf<ArrayBufferView> & Builtin<ArrayBufferView> = {
     const number = encoder.memo.add(buffer);
     const extent = number < 0 ? usedRanges.addFirstView(buffer, start, end) : usedRanges.addRange(buffer, start, end);
     if (extent !== undefined) return writeRange(encoder, { buffer, kind, start, end, number }, extent, p);
-    if (number >= 0) return writeViewWithBackReference(encoder, kind, start, bytes, number, p);
+    if (number >= 0) return writeViewWithBackReference(encoder, { kind, at: start, bytes }, number, p);
     if (encoder.isOutOfBand(buffer, 0, bytes))
       return writeOutOfBand(encoder, kind, new Uint8Array(buffer, 0, bytes), p);
     return writeInline(encoder, kind, value instanceof Uint8Array ? value : new Uint8Array(buffer, 0, bytes), p);
@@ -187,7 +187,7 @@ export function writeWholeView(
  * @returns a view of the encoder's memory, valid until its next message.
  */
 export function wholeViewMessage(encoder: EncodeContext, kind: number, length: number): Uint8Array {
-  const q = writeShortView(encoder, kind, 0, length, 0);
+  const q = writeShortView(encoder, { kind, at: 0, bytes: length * ELEMENT_BYTES[kind]! }, 0);
   return encoder.bytes.subarray(0, closeShortView(encoder, 0, encoder.writeIndexExt(c.EXT_OUT_OF_BAND, 0, q)));
 }
 

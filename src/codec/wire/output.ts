@@ -267,20 +267,33 @@ export class Output {
   }
 
   private writeTextHeader(size: number, p: number): void {
+    if (size < 32) this.bytes[p] = c.FIXSTR | size;
+    else this.writeLength(c.STR8, size, p);
+  }
+
+  /**
+   * Writes a first byte and a length of 8, 16 or 32 bits, for which the caller has reserved space. MessagePack numbers
+   * those three forms of a type consecutively from `lead8`.
+   */
+  private writeLength(lead8: number, length: number, p: number): number {
+    if (length >= 0x100) return this.writeLongLength(lead8 + 1, length, p);
     const bytes = this.bytes;
-    if (size < 32) {
-      bytes[p] = c.FIXSTR | size;
-    } else if (size < 0x100) {
-      bytes[p] = c.STR8;
-      bytes[p + 1] = size;
-    } else if (size < 0x10000) {
-      bytes[p] = c.STR16;
-      bytes[p + 1] = size >> 8;
-      bytes[p + 2] = size;
-    } else {
-      bytes[p] = c.STR32;
-      this.view.setUint32(p + 1, size);
+    bytes[p] = lead8;
+    bytes[p + 1] = length;
+    return p + 2;
+  }
+
+  private writeLongLength(lead16: number, length: number, p: number): number {
+    const bytes = this.bytes;
+    if (length < 0x10000) {
+      bytes[p] = lead16;
+      bytes[p + 1] = length >> 8;
+      bytes[p + 2] = length;
+      return p + 3;
     }
+    bytes[p] = lead16 + 1;
+    this.view.setUint32(p + 1, length);
+    return p + 5;
   }
 
   /** Writes a string with a lone surrogate as little-endian UTF-16. */
@@ -303,39 +316,14 @@ export class Output {
 
   private writeCount(count: number, fix: number, lead16: number, p: number): number {
     this.ensure(p, 5);
-    const bytes = this.bytes;
-    if (count < 16) {
-      bytes[p] = fix | count;
-      return p + 1;
-    }
-    if (count < 0x10000) {
-      bytes[p] = lead16;
-      bytes[p + 1] = count >> 8;
-      bytes[p + 2] = count;
-      return p + 3;
-    }
-    bytes[p] = lead16 + 1;
-    this.view.setUint32(p + 1, count);
-    return p + 5;
+    if (count >= 16) return this.writeLongLength(lead16, count, p);
+    this.bytes[p] = fix | count;
+    return p + 1;
   }
 
   writeBinHeader(size: number, p: number): number {
     this.ensure(p, 5);
-    const bytes = this.bytes;
-    if (size < 0x100) {
-      bytes[p] = c.BIN8;
-      bytes[p + 1] = size;
-      return p + 2;
-    }
-    if (size < 0x10000) {
-      bytes[p] = c.BIN16;
-      bytes[p + 1] = size >> 8;
-      bytes[p + 2] = size;
-      return p + 3;
-    }
-    bytes[p] = c.BIN32;
-    this.view.setUint32(p + 1, size);
-    return p + 5;
+    return this.writeLength(c.BIN8, size, p);
   }
 
   writeExtHeader(code: number, size: number, p: number): number {
@@ -346,20 +334,9 @@ export class Output {
       bytes[p + 1] = code;
       return p + 2;
     }
-    if (size < 0x100) {
-      bytes[p] = c.EXT8;
-      bytes[p + 1] = size;
-      bytes[p + 2] = code;
-      return p + 3;
-    }
-    if (size < 0x10000) {
-      bytes[p] = c.EXT16;
-      bytes[p + 1] = size >> 8;
-      bytes[p + 2] = size;
-      bytes[p + 3] = code;
-      return p + 4;
-    }
-    return this.writeOpenExtHeader(code, size, p);
+    const q = this.writeLength(c.EXT8, size, p);
+    bytes[q] = code;
+    return q + 1;
   }
 
   /** Writes an ext 32 header, whose size `closeExt` can patch after the payload is written. */
