@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { decode } from "../../src/codec/index.ts";
-import { Bytes } from "../../src/codec/inspect/bytes.ts";
-import { readItem } from "../../src/codec/inspect/item.ts";
+import { Bytes } from "../../src/codec/scan/bytes.ts";
+import { readItem } from "../../src/codec/scan/item.ts";
 import { FreedError, type ObjectRef, Store, VersionError } from "../../src/index.ts";
 import type { Description } from "../codec/describe.ts";
 import { meaning, type Vector } from "../codec/vectors.ts";
@@ -66,7 +66,7 @@ function typesOf(message: Uint8Array): number[] {
     if ((lead >= 0xc7 && lead <= 0xc9) || (lead >= 0xd4 && lead <= 0xd8)) {
       const header = new Bytes(message, bytes.p);
       header.token();
-      found.push(header.int(1));
+      found.push((header.uint(1) << 24) >> 24);
       // A graph consists of its version and its value.
       if (found.at(-1) === 127) {
         bytes.p = header.p + 1;

@@ -1,4 +1,5 @@
 import { asInvalid, checkOptions, showValue, wrongType } from "../base/arguments.ts";
+import { attempt } from "../base/attempt.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { type Duration, parseDuration } from "../base/units/duration.ts";
@@ -13,7 +14,7 @@ import { CompositeReader, Restart } from "./graph/composite-reader.ts";
 import { openFrame, readIteratively } from "./graph/iterative-reader.ts";
 import { packedReaders } from "./packed/containers.ts";
 import { readList } from "./packed/list.ts";
-import { compositeByCode, compositeOf, readerByCode } from "./registry/by-code.ts";
+import { compositeOf, readerByCode } from "./registry/by-code.ts";
 import { namedConstant } from "./registry/own-constants.ts";
 import { type ReadShape, ReadShapes } from "./shapes/read-shapes.ts";
 import { BufferSlice } from "./tables/back-reference-reader.ts";
@@ -23,7 +24,6 @@ import { failSlice, readBin } from "./types/views.ts";
 import * as c from "./wire/constants.ts";
 import { envelopeOf } from "./wire/envelope.ts";
 import { withCallerStack } from "./wire/errors.ts";
-import type { PathContext } from "./wire/locate.ts";
 
 /**
  * Options for a `Decoder`. The limits guard against untrusted messages. Even without them, memory use is proportional
@@ -187,8 +187,10 @@ export class Decoder extends CompositeReader {
     }
   }
 
-  protected pathContext(): PathContext {
-    return { steps: compositeByCode, references: this.shapes?.log ?? [], strings: this.unambiguousStrings() };
+  protected pathAt(at: number): string {
+    // Loaded on first use, because every program imports this file. A failure must not hide the decoder's error.
+    const load = () => require("./scan/scanner.ts") as typeof import("./scan/scanner.ts");
+    return attempt(() => load().locate(this.bytes.subarray(this.start, this.end), at - this.start)) ?? "$";
   }
 
   /** Reads the `EXT_GRAPH` header, if present, which sets the format and enables back references. */

@@ -4,6 +4,7 @@ import { root } from "../../../scripts/paths.ts";
 import {
   capture,
   DecodeError,
+  decode,
   deregisterSerializer,
   encode,
   explain,
@@ -218,4 +219,14 @@ describe("PLASMID_CODEC_DEBUG", () => {
     expect(stderrOf("1").trim().split("\n")).toHaveLength(4);
     expect(stderrOf("")).toBe("");
   });
+});
+
+test("explain and the decoder's errors name a key as the encoder's errors do", () => {
+  const paths = ["$.get(true)", "$.get(1000)", '$.get("\\ud800")'];
+  for (const [i, key] of [true, 1000, "\ud800"].entries()) {
+    const value = new Map([[key, "text"]]);
+    expect(explain(value).parts.map(({ path }) => path)).toContain(paths[i]!);
+    expect(() => decode(encode(value).fill(0xff, -1))).toThrow(`at ${paths[i]})`);
+  }
+  expect(explain({ [Symbol.for("id")]: 1 }).parts.map(({ path }) => path)).toContain("$[Symbol(id)]");
 });

@@ -2,8 +2,8 @@ import { checkLimit, checkOptions } from "../../base/arguments.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import type { Size } from "../../base/units/size.ts";
 import { Encoder } from "../encoder.ts";
+import type { How } from "../scan/item.ts";
 import { DEFAULT_BUFFER_THRESHOLD } from "../wire/constants.ts";
-import type { How } from "./item.ts";
 import { grouped, nodeText } from "./print-tree.ts";
 import type { TreeNode } from "./tree.ts";
 

@@ -2,7 +2,6 @@ import type { Composite } from "../extension.ts";
 import type { ShapeCode } from "../jit/shape-code.ts";
 import * as c from "../wire/constants.ts";
 import type { Input } from "../wire/input.ts";
-import { type LongReference, MAX_LONG_REFERENCES } from "../wire/locate.ts";
 import { definesShape, isReferable } from "./keys.ts";
 
 /** A shape that a message has defined. Messages share those of the tree of shapes. */
@@ -31,8 +30,6 @@ const NO_FIELDS: readonly unknown[] = [];
 export class ReadShapes {
   /** The shapes that short references stand for. */
   readonly slots: ReadShape[] = [];
-  /** The long references, from which `locate` finds the keys in the path of an error. */
-  readonly log: LongReference[] = [];
   private readonly shapes: ReadShape[] = [];
   private defined = 0;
   private longReferences = 0;
@@ -57,7 +54,6 @@ export class ReadShapes {
     shape.isChecked ||= isReferable(shape.keys);
     if (!shape.isChecked) input.fail(`refers to shape ${number}, whose keys don't allow that`, start);
     this.slots[this.longReferences++ % c.SHAPE_SLOTS] = shape;
-    if (this.log.length < MAX_LONG_REFERENCES) this.log.push({ start, end: input.p, keys: shape.keys });
     return shape;
   }
 }

@@ -62,11 +62,6 @@ export abstract class BackReferenceReader extends Input {
     return text;
   }
 
-  /** Returns the strings by number, for error paths. None if numbers have been reused, and so are ambiguous. */
-  protected unambiguousStrings(): readonly string[] {
-    return this.stringCount > STRING_NUMBERS ? [] : this.strings;
-  }
-
   /** Assigns the next back-reference number to `object`. */
   track<T>(object: T): T {
     if (this.objects !== null) this.objects.push(object);

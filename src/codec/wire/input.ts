@@ -2,7 +2,6 @@ import { MAX_ARRAY_LENGTH } from "../../runtime/values/object-size.ts";
 import * as c from "./constants.ts";
 import { lastWord, mix } from "./encoded-keys.ts";
 import { DecodeError } from "./errors.ts";
-import { locate, type PathContext } from "./locate.ts";
 import { latin1Slice, readUtf8, textProblem } from "./text.ts";
 
 /** Short strings are sliced from one decoded run of this many bytes, the window. Each slice keeps it in memory. */
@@ -132,13 +131,13 @@ export abstract class Input {
   /** @throws DecodeError, always. `at` is where the bad bytes start. */
   fail(message: string, at = this.p, cause?: unknown): never {
     const options = cause === undefined ? undefined : { cause };
-    const path = locate(this.bytes, this.start, this.end, at, this.pathContext());
+    const path = this.pathAt(at);
     this.failure = new DecodeError(message, at - this.start, path, options);
     throw this.failure;
   }
 
-  /** Returns what `fail` needs to say where an error is. */
-  protected abstract pathContext(): PathContext;
+  /** Returns the path of the value that contains the byte `at`. */
+  protected abstract pathAt(at: number): string;
 
   truncated(): never {
     return this.fail("the message is cut off");

@@ -3,7 +3,7 @@ import { DecodeError } from "../wire/errors.ts";
 import { readText } from "../wire/text.ts";
 import { bigEndian, type Token, tokenAt } from "../wire/token.ts";
 
-/** A cursor over a message, for tools that display it without decoding it. */
+/** A cursor over a message, for reading it without decoding it. */
 export class Bytes {
   private readonly view: DataView;
 
@@ -31,21 +31,14 @@ export class Bytes {
     return bigEndian(this.bytes, this.skip(width), width);
   }
 
-  int(width: number): number {
-    const at = this.skip(width);
-    if (width === 1) return this.view.getInt8(at);
-    if (width === 2) return this.view.getInt16(at);
-    return this.view.getInt32(at);
-  }
-
-  int64(isSigned: boolean): bigint {
-    const at = this.skip(8);
-    return isSigned ? this.view.getBigInt64(at) : this.view.getBigUint64(at);
-  }
-
-  float(width: number): number {
-    const at = this.skip(width);
-    return width === 4 ? this.view.getFloat32(at) : this.view.getFloat64(at);
+  /** Reads the `size` bytes of a number that follow its first one. */
+  number(lead: number, size: number): number | bigint {
+    if (size === 0) return (lead << 24) >> 24;
+    const at = this.skip(size);
+    if (lead <= c.FLOAT64) return size === 4 ? this.view.getFloat32(at) : this.view.getFloat64(at);
+    if (size === 8) return lead === c.INT64 ? this.view.getBigInt64(at) : this.view.getBigUint64(at);
+    const bits = bigEndian(this.bytes, at, size);
+    return lead < c.INT8 ? bits : (bits << (32 - size * 8)) >> (32 - size * 8);
   }
 
   text(size: number): string {
