@@ -6,7 +6,17 @@ import * as c from "../../codec/wire/constants.ts";
 import { formatOf } from "../../codec/wire/header.ts";
 import { ItemFlag } from "../../native/code.ts";
 
-const piece = (key: string, ...value: number[]) => Uint8Array.of(c.FIXSTR + key.length, ...Buffer.from(key), ...value);
+/** A constant part of a header, of at least four bytes. */
+interface Piece extends Range {
+  readonly words: readonly number[];
+}
+
+function piece(key: string, ...value: number[]): Piece {
+  const bytes = Buffer.of(c.FIXSTR + key.length, ...Buffer.from(key), ...value);
+  const { length } = bytes;
+  const wordAt = (_: unknown, i: number) => bytes.readInt32LE(Math.min(4 * i, length - 4));
+  return { bytes, start: 0, length, words: Array.from({ length: Math.ceil(length / 4) }, wordAt) };
+}
 
 const NAME = piece("name");
 const PIN = piece("pins", 1);
@@ -116,10 +126,14 @@ export class SmallRecord {
     return this.start + this.inband + 4 <= this.bytes.length && this.#view.getUint32(at, true) === this.start - at - 4;
   }
 
-  #skip(expected: Uint8Array): boolean {
-    const { bytes, start } = this;
-    const { length } = expected;
-    for (let i = 0; i < length; i++) if (bytes[start + i] !== expected[i]) return false;
+  /** Compares four bytes at a time. The last word may overlap the one before it. */
+  #skip({ length, words }: Piece): boolean {
+    const { start } = this;
+    const view = this.#view;
+    // `start` is NaN after a length that was cut off.
+    if (!(start + length <= this.bytes.length)) return false;
+    for (let i = 0; i < words.length; i++)
+      if (view.getInt32(start + Math.min(4 * i, length - 4), true) !== words[i]) return false;
     this.start = start + length;
     return true;
   }
@@ -139,7 +153,7 @@ export function writeSmallRecord(to: Buffer, at: number, name: Range, pin: numbe
   let p = at + 5;
   if (name.length > 0) {
     p = writeLength(to, put(to, p, NAME), name.length, c.FIXSTR, 32, c.STR8);
-    p = put(to, p, name.bytes, name.start, name.length);
+    p = put(to, p, name);
   }
   if (pin !== 0) p = put(to, p, pin === ItemFlag.PIN ? PIN : PIN_NAME);
   p = put(to, p, INBAND[formatOf(message.bytes, message.start, message.start + message.length) - 1]!);
@@ -149,7 +163,7 @@ export function writeSmallRecord(to: Buffer, at: number, name: Range, pin: numbe
   return to.writeUInt32LE(checksumOf(to, at, p), p);
 }
 
-function put(to: Buffer, p: number, bytes: Uint8Array, start = 0, length = bytes.length): number {
+function put(to: Buffer, p: number, { bytes, start, length }: Range): number {
   for (let i = 0; i < length; i++) to[p + i] = bytes[start + i]!;
   return p + length;
 }
