@@ -180,6 +180,9 @@ export const ACTOR_WINDOW_MS = 50;
 /** A group sends an actor more calls in advance while they finish within this time, and takes them back after twice that. */
 export const GROUP_AHEAD_MS = 5;
 
+/** While no actor of a group is free, a call may wait this long behind another. An actor with shorter calls gets one in advance. */
+export const GROUP_BUSY_WAIT_MS = 50;
+
 /** Delay before `getOrCreate` retries the lookup of an actor that another caller is creating. */
 export const ACTOR_LOOKUP_BACKOFF_MS = { initial: 2, max: 100 };
 

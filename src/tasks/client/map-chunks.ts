@@ -217,7 +217,7 @@ export class ChunkSink {
     readonly pool: MapPool,
     readonly stopped: AbortSignal,
     freeBytes: number,
-    readonly onSubmit: (result: ObjectRef, chunk: readonly unknown[]) => Promise<void> | undefined,
+    readonly onSubmit: (result: ObjectRef, chunk: readonly unknown[], bytes: number) => Promise<void> | undefined,
   ) {
     // The chunks that are sent need the other half.
     this.#bytesLeft = (STORE_SHARE * freeBytes) / 2;
@@ -226,11 +226,14 @@ export class ChunkSink {
   /** Submits a chunk, from its copy if given. Returns a promise if the next chunk must wait. */
   send(chunk: readonly unknown[], copy?: ChunkCopy): Promise<void> | undefined {
     this.stopped.throwIfAborted();
+    const { writer } = valuesOf(this.pool.store);
+    const mark = writer.requestedBytes;
     const result = this.pool.submit(chunk, copy?.list ?? this.pool.listOf(chunk), this.stopped);
+    const bytes = writer.requestedBytes - mark;
     const add = (ref: ObjectRef) => {
       // From now on, the chunk's job frees its arguments.
       if (copy !== undefined) this.#unsent.delete(copy.list);
-      return this.onSubmit(ref, chunk);
+      return this.onSubmit(ref, chunk, bytes);
     };
     return result instanceof Promise ? result.then(add) : add(result);
   }

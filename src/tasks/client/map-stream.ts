@@ -95,7 +95,7 @@ export class MapStream {
     this.#window = new MapWindow(pool, stats, !isCollected);
     // An iterator may start the work of each ref as it yields it, so pulling ahead of pending ones could fill the store.
     this.#mayOvertake = isCollection(items);
-    this.#sink = new ChunkSink(pool, this.#stopped.signal, freeBytes, (result, items) => this.#add(result, items));
+    this.#sink = new ChunkSink(pool, this.#stopped.signal, freeBytes, this.#add.bind(this));
     const onAbort = () => this.cancel("its signal was aborted", true);
     if (signal?.aborted) onAbort();
     else if (signal !== undefined) this.#cleanUp.defer(whenAborted(signal, onAbort));
@@ -224,7 +224,7 @@ export class MapStream {
   }
 
   // Adds a submitted chunk. Returns a promise if the next one must wait.
-  #add(result: ObjectRef, items: readonly unknown[]): Promise<void> | undefined {
+  #add(result: ObjectRef, items: readonly unknown[], argumentBytes: number): Promise<void> | undefined {
     const counts = this.#counts;
     const inputs = this.#settings.ownsItems ? (items as ObjectRef[]) : [];
     const inputBytes = inputs.reduce((sum, input) => sum + bytesHere(this.#pool.store, input), 0);
@@ -235,6 +235,7 @@ export class MapStream {
     this.#stopped.signal.throwIfAborted();
     this.#running.add(chunk);
     this.#window.inputBytes += inputBytes;
+    this.#window.argumentBytes = argumentBytes;
     if (this.#mayOvertake && items.some(this.#isPending)) this.#blocked.set(chunk, items.filter(this.#isPending));
     if (this.#unwatched.push(chunk) === 1) this.#watchNew().catch(error => this.#stop(error));
     if (this.#admits(false)) return undefined;

@@ -6,6 +6,8 @@ import type { MapPool } from "./map-chunks.ts";
 const MIN_AHEAD = 2;
 const MAX_AHEAD = 64;
 export const AHEAD_MS = 10;
+/** Arguments per worker that a map writes in advance. More would leave the CPU's cache before a worker reads them. */
+const AHEAD_BYTES = 3 * 2 ** 20;
 /** Upper estimate of how fast tasks write results. Used to queue no more work than the store has room for. */
 const BYTES_PER_MS = 2 ** 26;
 /** The weight that the estimates of time and size keep with each finished chunk. */
@@ -28,6 +30,8 @@ export class MapWindow {
   resultBytes = 0;
   /** The size of the objects that an earlier stage has handed to the running chunks. */
   inputBytes = 0;
+  /** What the caller has written for the last chunk. */
+  argumentBytes = 0;
   readonly #pool: MapPool;
   readonly #aheadMs: number;
   readonly #budget: number;
@@ -57,9 +61,14 @@ export class MapWindow {
     return Math.min(this.#workers * MAX_AHEAD, this.#aheadMs / this.#meanMs);
   }
 
+  get #cachedChunks(): number {
+    return (this.#workers * AHEAD_BYTES) / this.argumentBytes;
+  }
+
   /** How many chunks to handle per wake-up. With short chunks, one for each would take CPU time from the workers. */
   get batchSize(): number {
-    return this.#ahead > this.#workers * MIN_AHEAD ? Math.ceil(this.#ahead / 2) : 1;
+    const ahead = this.#ahead;
+    return ahead > this.#workers * MIN_AHEAD && ahead <= this.#cachedChunks ? Math.ceil(ahead / 2) : 1;
   }
 
   /** `isPaused`: the source has been waiting, and resumes only when there is room for a batch. */
@@ -69,7 +78,8 @@ export class MapWindow {
     if (total === 0) return true;
     if (total >= workers * MAX_AHEAD) return false;
     if (this.#expectedBytes === undefined) return active < workers;
-    if (active + ready >= Math.max(workers * MIN_AHEAD, this.#ahead / (isPaused ? 2 : 1))) return false;
+    const ahead = Math.min(this.#ahead / (isPaused ? 2 : 1), this.#cachedChunks);
+    if (active + ready >= Math.max(workers * MIN_AHEAD, ahead)) return false;
     const expected = (running + 1) * this.#expectedBytes;
     if (this.resultBytes + this.inputBytes + expected <= this.#budget) return true;
     // Beyond its share, a map only keeps the workers busy, and only while the store has room to spare.

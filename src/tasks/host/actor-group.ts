@@ -7,7 +7,7 @@ import type { Store } from "../../store/store.ts";
 import { discard, isStored, isUnfinished } from "../protocol/arguments.ts";
 import { type Loan, type MethodCall, resultsOf } from "../protocol/task-call.ts";
 import { ActorState } from "../state-machine/actor.ts";
-import { DRAIN_POLL_MS, GROUP_AHEAD_MS } from "../timeouts.ts";
+import { DRAIN_POLL_MS, GROUP_AHEAD_MS, GROUP_BUSY_WAIT_MS } from "../timeouts.ts";
 import { type ActorHost, type ActorServices, actorGone, DISPOSED, type EndedActor, refuseCall } from "./actor-host.ts";
 import { ActorQueue, type Call } from "./actor-queue.ts";
 
@@ -27,6 +27,12 @@ interface GroupCall extends Loan {
   /** Whether it may be waiting behind other calls of its actor. */
   isAhead: boolean;
   deaths: number;
+}
+
+/** How many calls an actor gets in advance, once it has finished one `ms` after getting it. */
+function aheadAfter(ms: number, ahead: number): number {
+  if (ms < GROUP_AHEAD_MS) return Math.min(MAX_AHEAD, ahead + 1);
+  return Math.max(ahead >> 1, Number(ms < GROUP_BUSY_WAIT_MS));
 }
 
 /**
@@ -138,9 +144,7 @@ export class GroupHost {
   #onChange(actor: ActorHost, finished: GroupCall | undefined): void {
     const member = this.#members.get(actor);
     if (finished !== undefined) this.#dropTicket(finished);
-    if (finished !== undefined && member !== undefined)
-      member.ahead =
-        now() - finished.lentAt < GROUP_AHEAD_MS ? Math.min(MAX_AHEAD, member.ahead + 1) : member.ahead >> 1;
+    if (finished !== undefined && member !== undefined) member.ahead = aheadAfter(now() - finished.lentAt, member.ahead);
     this.#lendReady();
   }
 
@@ -170,7 +174,8 @@ export class GroupHost {
   }
 
   readonly #recallLater = coalesced(() => {
-    for (const actor of this.#members.keys()) this.#recall(actor, 2 * GROUP_AHEAD_MS);
+    const isAnyFree = this.members.some(actor => actor.isAvailable && actor.callCount < this.#settings.concurrency);
+    for (const actor of this.members) this.#recall(actor, isAnyFree ? 2 * GROUP_AHEAD_MS : GROUP_BUSY_WAIT_MS);
   }, GROUP_AHEAD_MS);
 
   // Takes back the calls that have waited behind others for `minAgeMs`.
