@@ -2,11 +2,13 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../../scripts/paths.ts";
-import { type ConnectedPool, Pool } from "../../../src/tasks/index.ts";
+import { ActorDiedError, type ConnectedPool, Pool } from "../../../src/tasks/index.ts";
 import { withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
-import { batch, linesIn, Model, step } from "../../tasks/batch-jobs.ts";
+import { batch, linesIn, Model, mapGroup, step, useGroup } from "../../tasks/batch-jobs.ts";
 import { testGroups } from "../../tasks/group-checks.ts";
+import { errorOf } from "../../tasks/pool-kinds.ts";
+import { Model as Started } from "../../tasks/started-actors.ts";
 import { FAST_DEATH, TestCluster } from "../cluster.ts";
 
 const OPTIONS = ["--capacity", "16MiB", "--workers", "1", "--modules", join(root, "spec")];
@@ -30,6 +32,44 @@ describe.skipIf(withoutDirectory)("on the GPUs of another node", () => {
     () => join(cluster.nodes[0]!.folder.path, crypto.randomUUID()),
     GPU,
   );
+
+  test("a failed or abandoned start stops all actors, and frees their resources", async () => {
+    const directory = cluster.nodes[0]!.folder.path;
+    const [failing, abandoned] = [join(directory, "failing"), join(directory, "abandoned")];
+    for (const log of [failing, abandoned]) writeFileSync(`${log}.hold`, "");
+    expect(await errorOf(Model.createGroup({ size: 2, args: [failing, true], ...GPU }))).toMatchObject({
+      name: "TaskError",
+      cause: { name: "RangeError", message: "no weights" },
+    });
+    const other = await Pool.connect("main", { directory });
+    const failed = errorOf(Model.createGroup({ pool: other, size: 2, args: [abandoned], ...GPU }));
+    await until(() => linesIn(abandoned).length === 2);
+    await other.close({ drain: false });
+    expect(await failed).toBeInstanceOf(ActorDiedError);
+    expect(await pool.run(step.with({ resources: { gpu: 2 } }), { value: 1 })).toBe(1);
+  }, 60_000);
+
+  test("`create` gets the values of refs, and is awaited again after a restart", async () => {
+    await using model = await Started.create({ args: [pool.store.put("model")], restarts: 1, ...GPU });
+    expect(await model.events()).toEqual(["model in attempt 1"]);
+    expect(await errorOf(model.exit())).toBeInstanceOf(ActorDiedError);
+    expect(await model.events()).toEqual(["model in attempt 2", "restarted"]);
+  }, 60_000);
+
+  test("a task on another node calls and maps a group, and a client there disposes of it", async () => {
+    const group = await Model.createGroup({ size: 2, ...GPU });
+    const there = { resources: { disk: 1 } };
+    expect(await pool.run(useGroup.with(there), group)).toEqual([0, 1, 2]);
+    const steps = range(30).map(value => ({ value }));
+    expect(await pool.run(mapGroup.with(there), group, steps)).toEqual(range(30));
+    await using other = await Pool.connect("main", { directory: cluster.nodes[1]!.folder.path });
+    using sent = pool.store.put(group);
+    const copy = (await other.get(other.store.parse(String(sent)))) as typeof group;
+    const refs = steps.map(one => copy.call.step(one));
+    await copy[Symbol.asyncDispose]();
+    expect(await other.get(refs)).toEqual(range(30));
+    expect(await errorOf(group.place())).toBeInstanceOf(ActorDiedError);
+  }, 60_000);
 
   test("a pipeline moves no batch through the caller's node, and reports a failure of its first stage", async () => {
     await using group = await Model.createGroup({ size: 2, ...GPU });

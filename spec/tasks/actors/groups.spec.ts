@@ -1,11 +1,13 @@
 import { afterAll, expect, expectTypeOf, test } from "bun:test";
-import { writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { InvalidArgumentError } from "../../../src/index.ts";
 import { Actor, ActorDiedError, type ActorProxy, Pool, TaskError } from "../../../src/tasks/index.ts";
+import { ServeProcess, TestFolder } from "../../server/serve.ts";
 import { directory, freshName } from "../../store/fresh.ts";
 import { hasOverflowed } from "../../support/overflow.ts";
 import { temporaryFolder } from "../../support/program.ts";
+import { until } from "../../support/until.ts";
 import { linesIn, Model, type Scorer, step, useGroup } from "../batch-jobs.ts";
 import { testGroups } from "../group-checks.ts";
 import { errorOf, onEachPool } from "../pool-kinds.ts";
@@ -55,6 +57,24 @@ onEachPool((poolOf, kind) => {
     60_000,
   );
 });
+
+test.each(["open", "connect"])(
+  "closing a pool from %s stops a group that is starting",
+  async how => {
+    using served = new TestFolder();
+    const flags = ["--capacity", "16MiB", "--workers", "1", "--modules", join(import.meta.dir, "..")];
+    await using server = how === "connect" ? await ServeProcess.start(served.path, flags) : undefined;
+    const pool = await (server ? Pool.connect("main", { directory: served.path }) : open({}));
+    const starts = newFile();
+    writeFileSync(`${starts}.hold`, "");
+    const failed = errorOf(Model.createGroup({ size: 2, args: [starts] }));
+    await until(() => linesIn(starts).length === 2);
+    await pool.close({ drain: false });
+    expect(await failed).toMatchObject({ name: "ActorDiedError", message: expect.stringContaining("its pool closed") });
+    await until(() => linesIn(starts).every(pid => !existsSync(`/proc/${pid}`)));
+  },
+  60_000,
+);
 
 test("a failed start stops all actors, and leaves nothing in the store", async () => {
   await using pool = await open({});

@@ -84,6 +84,17 @@ onEachPool(poolOf => {
       await expect(Array.fromAsync(pool.mapIterable(step, items, { chunk, refs }))).rejects.toMatchObject(failure);
   });
 
+  test.each([1, 3])("an item that cannot be encoded fails with its index, in chunks of %d", async chunk => {
+    const pool = poolOf();
+    await using model = await Model.create();
+    const items = range(400).map(value => ({ value, lock: value === 304 ? new WeakMap() : undefined }));
+    const failure = { name: "EncodeError", index: 304, path: "$[304].lock" };
+    for (const target of [step, model.call.step] as (typeof step)[]) {
+      await expect(pool.map(target, items, { chunk })).rejects.toMatchObject(failure);
+      await expect(Array.fromAsync(pool.mapIterable(target, items, { chunk }))).rejects.toMatchObject(failure);
+    }
+  });
+
   test.each([1, 4])("yields results while the source waits for them, in chunks of %d", async chunk => {
     using channel = Channel.open<Step>(poolOf().store, `requests ${chunk}`);
     await channel.send({ value: 0 });

@@ -176,7 +176,7 @@ export function cancelled(task: string, message = cancelledMessage(task, undefin
   return requested(new TaskCancelledError(message, { task, pid: 0 }));
 }
 
-function stopped(task: string): Error {
+export function stopped(task: string): Error {
   const message = `the actor of call "${task}" is gone: it was disposed, or its pool closed`;
   return requested(new ActorDiedError(message, { task, pid: 0 }));
 }

@@ -2,6 +2,7 @@ import { isTypedArray } from "node:util/types";
 import { isThenable, race, whenAborted } from "../../base/async/race.ts";
 import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
+import { type EncodeError, withPath } from "../../codec/wire/errors.ts";
 import { EncodedCopy, isImmutable, type Preserved } from "../../object/encoded.ts";
 import { payloadBytes } from "../../object/item.ts";
 import type { ObjectRef } from "../../object/ref.ts";
@@ -10,7 +11,7 @@ import { now } from "../../runtime/time/clock.ts";
 import { crc32 } from "../../runtime/values/hash.ts";
 import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import type { ListSource } from "../protocol/arguments.ts";
+import { type ListSource, positionOf } from "../protocol/arguments.ts";
 import { STORE_SHARE } from "../protocol/store-share.ts";
 import { MAP_CHUNK_FILL_MS } from "../timeouts.ts";
 
@@ -203,6 +204,14 @@ export interface ChunkCopy {
   readonly bytes: number;
 }
 
+export interface SentChunk {
+  readonly items: readonly unknown[];
+  /** The position of its first item in the source. */
+  readonly index: number;
+  /** What was written to the store to submit it. */
+  readonly bytes: number;
+}
+
 /** Submits the chunks of a `map`, and copies those that wait: to the store if it has ample space, which saves a second copy. */
 export class ChunkSink {
   /** Whether an asynchronous source is working on its next item. */
@@ -211,13 +220,14 @@ export class ChunkSink {
   closing: Promise<unknown> | undefined;
   readonly #unsent = new Set<ObjectRef | EncodedCopy>();
   #bytesLeft: number;
+  #sentItems = 0;
 
   /** `stopped` is aborted when the map stops. */
   constructor(
     readonly pool: MapPool,
     readonly stopped: AbortSignal,
     freeBytes: number,
-    readonly onSubmit: (result: ObjectRef, chunk: readonly unknown[], bytes: number) => Promise<void> | undefined,
+    readonly onSubmit: (result: ObjectRef, chunk: SentChunk) => Promise<void> | undefined,
   ) {
     // The chunks that are sent need the other half.
     this.#bytesLeft = (STORE_SHARE * freeBytes) / 2;
@@ -228,14 +238,28 @@ export class ChunkSink {
     this.stopped.throwIfAborted();
     const { writer } = valuesOf(this.pool.store);
     const mark = writer.requestedBytes;
-    const result = this.pool.submit(chunk, copy?.list ?? this.pool.listOf(chunk), this.stopped);
+    const index = this.#sentItems;
+    const result = this.#submit(chunk, copy?.list ?? this.pool.listOf(chunk), index);
+    this.#sentItems += chunk.length;
     const bytes = writer.requestedBytes - mark;
     const add = (ref: ObjectRef) => {
       // From now on, the chunk's job frees its arguments.
       if (copy !== undefined) this.#unsent.delete(copy.list);
-      return this.onSubmit(ref, chunk, bytes);
+      return this.onSubmit(ref, { items: chunk, index, bytes });
     };
     return result instanceof Promise ? result.then(add) : add(result);
+  }
+
+  // The path of an EncodeError begins with a position in the argument list, which means nothing to the caller.
+  #submit(chunk: readonly unknown[], list: ListSource, first: number): ObjectRef | Promise<ObjectRef> {
+    try {
+      return this.pool.submit(chunk, list, this.stopped);
+    } catch (error) {
+      const at = positionOf(error);
+      if (at === undefined) throw error;
+      const index = first + at - this.pool.listOf([]).length;
+      throw Object.assign(withPath(error, `$[${at}]`, `$[${index}]`) as EncodeError, { index });
+    }
   }
 
   /** Copies an item, so it cannot change while its chunk fills up. */

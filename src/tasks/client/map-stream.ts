@@ -12,7 +12,7 @@ import { CallError, TaskCancelledError } from "../protocol/errors.ts";
 import { requestedErrors } from "../protocol/failure.ts";
 import { STORE_SHARE } from "../protocol/store-share.ts";
 import { MAP_POLL_MS, MAP_SOURCE_CLOSE_MS } from "../timeouts.ts";
-import { ChunkSink, type Items, isCollection, type MapPool, sendChunks } from "./map-chunks.ts";
+import { ChunkSink, type Items, isCollection, type MapPool, type SentChunk, sendChunks } from "./map-chunks.ts";
 import { AHEAD_MS, MapWindow } from "./map-window.ts";
 
 /** Validated options of a map. */
@@ -72,7 +72,7 @@ export class MapStream {
   /** In an ordered map, the chunks that have finished before an earlier one, by number. */
   readonly #early = new Map<number, FinishedChunk>();
   readonly #ready: FinishedChunk[] = [];
-  readonly #counts = { items: 0, submitted: 0, ordered: 0 };
+  readonly #counts = { submitted: 0, ordered: 0 };
   #viewBytesLeft: number;
   #hasAllItems = false;
   #hasThrown = false;
@@ -224,18 +224,16 @@ export class MapStream {
   }
 
   // Adds a submitted chunk. Returns a promise if the next one must wait.
-  #add(result: ObjectRef, items: readonly unknown[], argumentBytes: number): Promise<void> | undefined {
-    const counts = this.#counts;
+  #add(result: ObjectRef, { items, index, bytes }: SentChunk): Promise<void> | undefined {
     const inputs = this.#settings.ownsItems ? (items as ObjectRef[]) : [];
     const inputBytes = inputs.reduce((sum, input) => sum + bytesHere(this.#pool.store, input), 0);
-    const chunk = { number: counts.submitted++, index: counts.items, count: items.length, result, inputs, inputBytes };
-    counts.items += items.length;
+    const chunk = { number: this.#counts.submitted++, index, count: items.length, result, inputs, inputBytes };
     // The submission may have been waiting for space when the map stopped.
     if (this.#stopped.signal.aborted) this.#cancelCalls([chunk]);
     this.#stopped.signal.throwIfAborted();
     this.#running.add(chunk);
     this.#window.inputBytes += inputBytes;
-    this.#window.argumentBytes = argumentBytes;
+    this.#window.argumentBytes = bytes;
     if (this.#mayOvertake && items.some(this.#isPending)) this.#blocked.set(chunk, items.filter(this.#isPending));
     if (this.#unwatched.push(chunk) === 1) this.#watchNew().catch(error => this.#stop(error));
     if (this.#admits(false)) return undefined;

@@ -144,7 +144,8 @@ export class GroupHost {
   #onChange(actor: ActorHost, finished: GroupCall | undefined): void {
     const member = this.#members.get(actor);
     if (finished !== undefined) this.#dropTicket(finished);
-    if (finished !== undefined && member !== undefined) member.ahead = aheadAfter(now() - finished.lentAt, member.ahead);
+    if (finished !== undefined && member !== undefined)
+      member.ahead = aheadAfter(now() - finished.lentAt, member.ahead);
     this.#lendReady();
   }
 

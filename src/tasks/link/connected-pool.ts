@@ -13,20 +13,23 @@ import { attachmentOf, gateOf, inspectorOf, maintenanceOf } from "../../store/ac
 import { directoryOf } from "../../store/admin/directory.ts";
 import { type OpenOptions, storeOptionsOf } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
+import { stopped } from "../client/call-sender.ts";
 import { enterPool } from "../client/current.ts";
 import { type Progress, showProgress } from "../client/progress.ts";
 import type { Closable, CloseOptions } from "../client/shutdown.ts";
 import { PendingResults } from "../client/signals.ts";
 import { freeArguments } from "../protocol/arguments.ts";
+import { withoutFingerprints } from "../protocol/definitions.ts";
 import {
   type ActorAddress,
+  type ActorId,
   type Answers,
   type HostEvents,
   isResubmittable,
   type Question,
   type Subject,
 } from "../protocol/messages.ts";
-import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
+import type { MethodCall, NewActor, TaskCall } from "../protocol/task-call.ts";
 import type { TraceEvent } from "../protocol/trace.ts";
 import { RECONNECT_TIMEOUT_MS } from "../timeouts.ts";
 import { LinkedPool } from "./linked-pool.ts";
@@ -276,6 +279,16 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     this.checkOpen();
     this.unfinishedCount++;
     super.add(call);
+  }
+
+  /** @internal */
+  protected override async startActor(actor: NewActor): Promise<ActorId> {
+    try {
+      return await super.startActor(actor);
+    } catch (error) {
+      // Closing the pool also closes the store in which the answer was awaited.
+      throw this.#closing.signal.aborted ? stopped(withoutFingerprints(actor.type)) : error;
+    }
   }
 
   /** @internal */

@@ -1,6 +1,6 @@
 import { attempt } from "../../base/attempt.ts";
 import { LockTimeoutError, StoreDestroyedError } from "../../base/errors.ts";
-import { isStoredError } from "../../codec/wire/errors.ts";
+import { EncodeError, isStoredError } from "../../codec/wire/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import type { EncodedCopy } from "../../object/encoded.ts";
@@ -30,6 +30,12 @@ export class ArgumentsWait {
 /** Stores the arguments of a call or an actor's constructor, waiting for space if needed. */
 export function putArguments(store: Store, args: unknown, wait = new ArgumentsWait()): ObjectRef | Promise<ObjectRef> {
   return valuesOf(store).writer.putWhenFits(args, wait);
+}
+
+/** If `error` says that an element of a list cannot be encoded, returns the position of that element. */
+export function positionOf(error: unknown): number | undefined {
+  const digits = error instanceof EncodeError ? /^\$\[(\d+)\]/.exec(error.path)?.[1] : undefined;
+  return digits === undefined ? undefined : Number(digits);
 }
 
 /** Holds the refs at any depth of arguments that are stored only later. An encoding error is left until then. */

@@ -1,7 +1,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { pause } from "../../base/async/race.ts";
 import { attempt } from "../../base/attempt.ts";
-import { EncodeError } from "../../codec/wire/errors.ts";
 import { isImmutable, type Preserved } from "../../object/encoded.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
@@ -13,7 +12,7 @@ import { type ArgumentList, restoreContext } from "../client/propagation.ts";
 import { isIterator, ownTurn, whenReturned } from "../client/returned.ts";
 import { functionOf, type SentCode, type TaskFunction } from "../client/sent-functions.ts";
 import { retriesOf } from "../client/task.ts";
-import { isStored, resolveArguments } from "../protocol/arguments.ts";
+import { isStored, positionOf, resolveArguments } from "../protocol/arguments.ts";
 import { ActorDiedError } from "../protocol/errors.ts";
 import { Failure, failureOf, rejectResults, requestedErrors } from "../protocol/failure.ts";
 import type { Assignment } from "../protocol/messages.ts";
@@ -247,7 +246,7 @@ function storeResults(
     return outcome === undefined ? "done" : outcomeOf(store, pending, outcome);
   } catch (error) {
     // The results of a chunk are encoded together.
-    const index = pending.isChunk && error instanceof EncodeError ? Number(/^\$\[(\d+)\]/.exec(error.path)?.[1]) : 0;
+    const index = (pending.isChunk && positionOf(error)) || 0;
     return fail(store, { ...pending, index }, error);
   }
 }
