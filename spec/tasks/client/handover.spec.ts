@@ -147,8 +147,8 @@ describe.each([1, 0])("a pool with %d workers", workers => {
   test("map awaits items that are promises, and reports an item or a result that cannot be encoded", async () => {
     expect(await pool.map(tasks.echo, [Promise.resolve(1), 2, Promise.resolve(3)], { chunk: 2 })).toEqual([1, 2, 3]);
     const items = [...upTo(9).map(stateOf), { lock: new WeakMap() }, {}];
-    await expect(pool.map(tasks.echo, items, { chunk: 3 })).rejects.toMatchObject({ path: "$[0].lock" });
-    await expect(pool.map(tasks.echo, items.values(), { chunk: 3 })).rejects.toMatchObject({ path: "$[0].lock" });
+    await expect(pool.map(tasks.echo, items, { chunk: 3 })).rejects.toMatchObject({ path: "$[9].lock" });
+    await expect(pool.map(tasks.echo, items.values(), { chunk: 3 })).rejects.toMatchObject({ path: "$[9].lock" });
   });
 
   test("a retry in map gets the item as it was sent", async () => {
