@@ -173,7 +173,8 @@ export declare class Cache<T = unknown> implements Disposable {
    */
   stats(): CacheStats;
   /**
-   * Closes the cache and its namespaces in this thread. The values remain available to others. No-op on a namespace.
+   * Closes the cache and its namespaces in this thread. The values remain available to others. No-op on a namespace, and
+   * on a cache that was read from a pool's store, such as a task's argument.
    *
    * @example `cache.close();`
    */
@@ -221,7 +222,8 @@ export interface CacheOptions<T = unknown>
   gc?: "auto" | "on-pressure" | "never";
   /**
    * `"fresh"` (default): each call returns its own copy of the value. `"shared"`: calls in a thread return the same
-   * deeply frozen value until it changes, which avoids decoding. Results of reducers and serializers are not frozen.
+   * deeply frozen value until it changes, which avoids decoding. Binary data and the results of reducers and serializers
+   * are shared too, but not frozen.
    */
   decoded?: "fresh" | "shared";
   /**

@@ -196,7 +196,8 @@ export declare class SharedMap<K extends Key = Key, V = unknown> implements Read
   has(key: K): boolean;
   /**
    * Returns a map in which these entries are set, and leaves this one unchanged. As in a Map, an existing key keeps its
-   * position. The result shares this map's bytes, in a store too, so its cost depends only on the changes.
+   * position. The result shares this map's bytes, in a store too, so its cost depends on the changes, apart from
+   * an occasional merge of many changes.
    *
    * @throws InvalidArgumentError for an invalid entry or key; EncodeError if a value can't be encoded.
    * @example `SharedMap.from({ apple: 3 }).with([["pear", 4]]).size // 2`
@@ -340,7 +341,7 @@ export declare class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
   has(member: K): boolean;
   /**
    * Returns a set that also has these members, and leaves this one unchanged. It shares this set's bytes, in a store
-   * too, so its cost depends only on the changes.
+   * too, so its cost depends on the changes, apart from an occasional merge of many changes.
    *
    * @throws InvalidArgumentError if a member is not a valid key.
    * @example `[...SharedSet.from([2, 3]).with([5])] // [2, 3, 5]`

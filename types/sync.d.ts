@@ -62,7 +62,8 @@ export declare class Counter {
  */
 export declare class Lock extends Permit {
   /**
-   * Waits for the lock. Callers in all processes acquire it in first-come, first-served order.
+   * Waits for the lock. Callers in all processes acquire it in first-come, first-served order, except that a thread may
+   * acquire it again within 1 ms of getting its turn. Beyond 64 threads, there is no order.
    *
    * @throws (rejects) DeadlockError if the caller already holds the lock and doesn't release it while waiting;
    * TimedOutError, AbortedError, BadNameError, StoreFullError.
@@ -240,7 +241,8 @@ export declare class Semaphore {
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
   constructor(store: Store, name: string, options: SemaphoreOptions);
   /**
-   * Waits for permits. Callers in all processes acquire them in first-come, first-served order.
+   * Waits for permits. Callers in all processes acquire them in first-come, first-served order, with the same
+   * exceptions as for `Lock.acquire`.
    *
    * @throws (rejects) DeadlockError if the request can't succeed until the caller releases its own permits;
    * TimedOutError, AbortedError, InvalidArgumentError.

@@ -49,8 +49,8 @@ export declare class Actor<C extends ActorType> {
    */
   create(...[options]: CreateParameters<ConstructorParameters<C>>): Promise<ActorProxy<InstanceType<C>>>;
   /**
-   * Starts `size` actors behind one handle. Each call goes to an actor that is free, so calls may finish in any order. The
-   * group works while any of its actors lives. If one fails to start, all are stopped.
+   * Starts `size` actors behind one handle. Each call goes to the actor with the fewest calls, so calls may finish in any
+   * order. The group works while any of its actors lives. If one fails to start, all are stopped.
    *
    * @throws (rejects) the errors of `create`; InvalidArgumentError if the pool has too few resources for all actors.
    * @example
@@ -179,7 +179,10 @@ export interface ActorOptions<A extends unknown[] = unknown[]> extends ActorPool
    * task's retry, and runs the constructor again, then `onRestart` if defined. Default: 0.
    */
   restarts?: number;
-  /** Maximum concurrent calls, for async methods. Default: 1, so calls run in order. */
+  /**
+   * Maximum concurrent calls, for async methods. A call counts while it waits, and a generator until it ends. Default: 1,
+   * so calls run in order.
+   */
   concurrency?: number;
   /** Outlives the process that created it, until it is disposed or its pool closes. Needs a `name`. Default: false. */
   detached?: boolean;
@@ -326,6 +329,8 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
    * `drain: false` cancels them at once, also during an earlier `close`. `drain: true` leaves the store open for reading
    * results, until a later `close()`.
    *
+   * Disposal closes the pool too, but if a wait has just failed, it first cancels the calls that are being waited for.
+   *
    * @throws (rejects) UnfinishedCallsError, after the pool has closed; InvalidArgumentError
    * @example
    * ```ts
@@ -386,7 +391,9 @@ export type OrRef<T> = T | ObjectRef<T>;
  */
 export declare class Pool extends PoolClient implements AsyncDisposable {
   #private;
+  /** The store that holds arguments and results. */
   readonly store: Store;
+  /** The number of workers. */
   readonly workers: number;
   private constructor();
   /**
@@ -441,6 +448,8 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
    * `drain: false` cancels them at once, also during an earlier `close`. `drain: true` leaves the store open for reading
    * results, until a later `close()`.
    *
+   * Disposal closes the pool too, but if a wait has just failed, it first cancels the calls that are being waited for.
+   *
    * @throws (rejects) UnfinishedCallsError, after the pool has closed; InvalidArgumentError
    * @example
    * ```ts
@@ -476,7 +485,8 @@ export declare abstract class PoolClient {
    * Waits for and returns a task's result, or any other object in the store. Given an array of refs, returns an array
    * of values.
    *
-   * @throws (rejects) TaskError, WorkerDiedError, TaskCancelledError, TaskUnknownError; the errors of `Store.get`.
+   * @throws (rejects) TaskError, WorkerDiedError, TaskCancelledError, TaskUnknownError; for an actor's call,
+   * ActorDiedError and DeadlockError; the errors of `Store.get`.
    * @example
    * ```ts
    * const value = await pool.get(double.submit(21));
@@ -511,7 +521,7 @@ export declare abstract class PoolClient {
   asCompleted<T>(refs: Iterable<ObjectRef<T>>, options?: WaitOptions): AsyncGenerator<ObjectRef<T>, void>;
   /**
    * Runs a task, or a method of an actor or a group, on each item and returns the results in order. Items are consumed as
-   * workers become free, so an endless source does not fill the store. Items that are refs are resolved. A failure cancels
+   * workers become free, so a long source does not fill the store. Items that are refs are resolved. A failure cancels
    * the remaining calls. The options of `with` apply to each chunk. The option `args` has further arguments, which follow
    * the item in each call. They are stored once, and read for each item.
    *
@@ -582,6 +592,7 @@ export interface Progress {
   readonly running: number;
   /** Finished ones, including failed ones. */
   readonly done: number;
+  /** The finished ones that have failed. */
   readonly failed: number;
 }
 

@@ -403,7 +403,8 @@ export class Cache<T = unknown> implements Disposable {
   }
 
   /**
-   * Closes the cache and its namespaces in this thread. The values remain available to others. No-op on a namespace.
+   * Closes the cache and its namespaces in this thread. The values remain available to others. No-op on a namespace, and
+   * on a cache that was read from a pool's store, such as a task's argument.
    *
    * @example `cache.close();`
    */

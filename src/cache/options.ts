@@ -72,7 +72,8 @@ export interface CacheOptions<T = unknown>
   gc?: "auto" | "on-pressure" | "never";
   /**
    * `"fresh"` (default): each call returns its own copy of the value. `"shared"`: calls in a thread return the same
-   * deeply frozen value until it changes, which avoids decoding. Results of reducers and serializers are not frozen.
+   * deeply frozen value until it changes, which avoids decoding. Binary data and the results of reducers and serializers
+   * are shared too, but not frozen.
    */
   decoded?: "fresh" | "shared";
   /**

@@ -151,7 +151,8 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
 
   /**
    * Returns a map in which these entries are set, and leaves this one unchanged. As in a Map, an existing key keeps its
-   * position. The result shares this map's bytes, in a store too, so its cost depends only on the changes.
+   * position. The result shares this map's bytes, in a store too, so its cost depends on the changes, apart from
+   * an occasional merge of many changes.
    *
    * @throws InvalidArgumentError for an invalid entry or key; EncodeError if a value can't be encoded.
    * @example `SharedMap.from({ apple: 3 }).with([["pear", 4]]).size // 2`

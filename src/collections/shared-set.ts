@@ -120,7 +120,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
 
   /**
    * Returns a set that also has these members, and leaves this one unchanged. It shares this set's bytes, in a store
-   * too, so its cost depends only on the changes.
+   * too, so its cost depends on the changes, apart from an occasional merge of many changes.
    *
    * @throws InvalidArgumentError if a member is not a valid key.
    * @example `[...SharedSet.from([2, 3]).with([5])] // [2, 3, 5]`

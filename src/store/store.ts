@@ -322,6 +322,9 @@ export class Store implements Disposable {
    * Like `update`, but `change` may be asynchronous, and all waits are. `timeout` and `signal` apply to the whole
    * call. Without `timeout`, `change` may take any time, and the wait for space is limited to 10 seconds.
    *
+   * Calls for one name wait in a queue and may be stored together, so that readers see only the last result. A read or
+   * an `update` that does not await them may come first.
+   *
    * @throws (rejects) as `update`; TimedOutError, AbortedError. The name is then unchanged.
    * @example `await store.updateAsync<number>("visits", async (count = 0) => count + 1, { timeout: 1000 });`
    */
@@ -768,7 +771,8 @@ export class Store implements Disposable {
    * Grows the store while it is in use. Opening it with the original capacity still works. The object limit may grow
    * too, up to 4 times the original `maxObjects`.
    *
-   * @param capacity At most 16 times the original capacity, or 8 GiB if that is more. A store cannot shrink.
+   * @param capacity At most 16 times the original capacity, or 8 GiB if that is more. For an original over 8 GiB, at
+   * most 128 GiB, or twice the original rounded up to a power of two if that is more. A store cannot shrink.
    * @throws CapacityError if it is below the current capacity or too large, or if a process with a limited address
    * space (`ulimit -v`) has the store open; InvalidArgumentError, NoSpaceError.
    * @example `store.resize("256MiB");`

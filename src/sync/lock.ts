@@ -23,7 +23,8 @@ const OPTION_NAMES = new OptionNames<WaitOptions>("Lock.acquire", { timeout: 1, 
  */
 export class Lock extends Permit {
   /**
-   * Waits for the lock. Callers in all processes acquire it in first-come, first-served order.
+   * Waits for the lock. Callers in all processes acquire it in first-come, first-served order, except that a thread may
+   * acquire it again within 1 ms of getting its turn. Beyond 64 threads, there is no order.
    *
    * @throws (rejects) DeadlockError if the caller already holds the lock and doesn't release it while waiting;
    * TimedOutError, AbortedError, BadNameError, StoreFullError.

@@ -59,7 +59,8 @@ export class Semaphore {
   }
 
   /**
-   * Waits for permits. Callers in all processes acquire them in first-come, first-served order.
+   * Waits for permits. Callers in all processes acquire them in first-come, first-served order, with the same
+   * exceptions as for `Lock.acquire`.
    *
    * @throws (rejects) DeadlockError if the request can't succeed until the caller releases its own permits;
    * TimedOutError, AbortedError, InvalidArgumentError.

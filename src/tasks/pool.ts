@@ -131,7 +131,9 @@ const SELF = 0;
  * ```
  */
 export class Pool extends PoolClient implements AsyncDisposable {
+  /** The store that holds arguments and results. */
   readonly store: Store;
+  /** The number of workers. */
   readonly workers: number;
   /** @internal */
   protected override readonly isHost = true;
@@ -351,6 +353,8 @@ export class Pool extends PoolClient implements AsyncDisposable {
    * New calls are refused. After 30 seconds or `timeout`, the unfinished calls are cancelled, and the promise rejects.
    * `drain: false` cancels them at once, also during an earlier `close`. `drain: true` leaves the store open for reading
    * results, until a later `close()`.
+   *
+   * Disposal closes the pool too, but if a wait has just failed, it first cancels the calls that are being waited for.
    *
    * @throws (rejects) UnfinishedCallsError, after the pool has closed; InvalidArgumentError
    * @example

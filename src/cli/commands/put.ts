@@ -78,7 +78,7 @@ export const put = command("put", {
     "--key, each record needs a string, a number or an array of those in the field, which no other record has. " +
     "If no field has exactly that name, a.b means the field b of a. Input that can be read in two ways is refused, " +
     "with the options that settle it. Empty input, as from a program that failed, replaces nothing. With --merge, " +
-    "the records are set in the existing map or set, all at once. Only the changes are written.",
+    "the records are set in the existing map or set, all at once. Usually only the changes are written.",
   examples: [
     "plasmid put photo photo.jpg --store main --create",
     "plasmid put catalog products.jsonl --key sku --store main --replace",

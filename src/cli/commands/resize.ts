@@ -9,7 +9,8 @@ export const resize = storeCommand("resize", {
   summary: "raise the capacity of a store that is in use",
   about:
     "Raises the capacity of a store. Clients keep running, and those waiting for space resume. A store can grow " +
-    "to 16 times its initial capacity or to 8 GiB, whichever is larger. It cannot shrink.",
+    "to 16 times its initial capacity or to 8 GiB, whichever is larger. One that started above 8 GiB can grow " +
+    "to 128 GiB, or to twice its initial capacity rounded up to a power of two if that is more. It cannot shrink.",
   examples: ["plasmid resize main 2GiB"],
 })
   .argument("[store]")

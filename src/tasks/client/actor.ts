@@ -67,7 +67,10 @@ export interface ActorOptions<A extends unknown[] = unknown[]> extends ActorPool
    * task's retry, and runs the constructor again, then `onRestart` if defined. Default: 0.
    */
   restarts?: number;
-  /** Maximum concurrent calls, for async methods. Default: 1, so calls run in order. */
+  /**
+   * Maximum concurrent calls, for async methods. A call counts while it waits, and a generator until it ends. Default: 1,
+   * so calls run in order.
+   */
   concurrency?: number;
   /** Outlives the process that created it, until it is disposed or its pool closes. Needs a `name`. Default: false. */
   detached?: boolean;
@@ -214,8 +217,8 @@ export class Actor<C extends ActorType> {
   }
 
   /**
-   * Starts `size` actors behind one handle. Each call goes to an actor that is free, so calls may finish in any order. The
-   * group works while any of its actors lives. If one fails to start, all are stopped.
+   * Starts `size` actors behind one handle. Each call goes to the actor with the fewest calls, so calls may finish in any
+   * order. The group works while any of its actors lives. If one fails to start, all are stopped.
    *
    * @throws (rejects) the errors of `create`; InvalidArgumentError if the pool has too few resources for all actors.
    * @example

@@ -483,7 +483,8 @@ export abstract class PoolClient implements TaskPool {
    * Waits for and returns a task's result, or any other object in the store. Given an array of refs, returns an array
    * of values.
    *
-   * @throws (rejects) TaskError, WorkerDiedError, TaskCancelledError, TaskUnknownError; the errors of `Store.get`.
+   * @throws (rejects) TaskError, WorkerDiedError, TaskCancelledError, TaskUnknownError; for an actor's call,
+   * ActorDiedError and DeadlockError; the errors of `Store.get`.
    * @example
    * ```ts
    * const value = await pool.get(double.submit(21));
@@ -591,7 +592,7 @@ export abstract class PoolClient implements TaskPool {
 
   /**
    * Runs a task, or a method of an actor or a group, on each item and returns the results in order. Items are consumed as
-   * workers become free, so an endless source does not fill the store. Items that are refs are resolved. A failure cancels
+   * workers become free, so a long source does not fill the store. Items that are refs are resolved. A failure cancels
    * the remaining calls. The options of `with` apply to each chunk. The option `args` has further arguments, which follow
    * the item in each call. They are stored once, and read for each item.
    *

@@ -10,6 +10,7 @@ export interface Progress {
   readonly running: number;
   /** Finished ones, including failed ones. */
   readonly done: number;
+  /** The finished ones that have failed. */
   readonly failed: number;
 }
 

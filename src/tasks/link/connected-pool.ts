@@ -204,6 +204,8 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
    * `drain: false` cancels them at once, also during an earlier `close`. `drain: true` leaves the store open for reading
    * results, until a later `close()`.
    *
+   * Disposal closes the pool too, but if a wait has just failed, it first cancels the calls that are being waited for.
+   *
    * @throws (rejects) UnfinishedCallsError, after the pool has closed; InvalidArgumentError
    * @example
    * ```ts
