@@ -9,6 +9,13 @@ import { cleanUpAfterEach, collected, collectOnNode, freshStore, leasedCount, ON
 
 cleanUpAfterEach();
 
+class Report {
+  readonly contents: unknown;
+  constructor(contents: unknown) {
+    this.contents = contents;
+  }
+}
+
 test("the end of a `using` block leaves the views of a lease valid, and it is released once they are collected", async () => {
   const store = freshStore();
   using ref = store.put({ rows: new Float64Array(100_000).fill(2), tag: "t" });
@@ -49,6 +56,9 @@ test("use returns copies, small arrays, and views inside its result intact", asy
     view => [[{ parts: [view] }]],
     view => new Map([["head", new Set([view])]]),
     view => ({ tensor: new Tensor(view, [2]) }),
+    view => new Report({ parts: [view] }),
+    view => new Report([...Array.from({ length: 2000 }, () => ({})), { last: [view] }]),
+    view => ({ bytesWritten: 2, head: view }),
   ];
   const results = wrappers.map(wrap => store.lease(ref).use(file => wrap(file.subarray(0, 2))));
   store.free(ref);

@@ -6,24 +6,30 @@ export function isBinary(value: unknown): value is ArrayBufferView | ArrayBuffer
   return ArrayBuffer.isView(value) || isArrayBuffer(value);
 }
 
-/**
- * Adds the buffers in the result of a lease's callback to `found`. It calls no getter. Of a class instance, such as a
- * Tensor, only the own arrays count, because its other properties may lead to the whole application.
- */
-export function buffersIn(result: unknown, found?: Set<ArrayBufferLike>): Set<ArrayBufferLike> | undefined {
-  // The result of `FileHandle.write` repeats its argument, which is no reason to keep the memory.
-  if (!isInspectable(result) || Object.hasOwn(result, "bytesWritten")) return found;
-  const buffers = found ?? new Set();
-  const containers = new Set([result]);
-  for (const container of containers) {
+/** An instance's properties may lead to the whole application, so only this many objects behind instances are searched. */
+const MAX_BEHIND_INSTANCES = 1000;
+
+/** Returns the buffers in the result of a lease's callback; null if it may have more than were found. It calls no getter. */
+export function buffersIn(result: unknown): ArrayBufferLike[] | null {
+  if (!isInspectable(result) || isWriteResult(result)) return [];
+  const buffers: ArrayBufferLike[] = [];
+  const isBehindInstance = new Map([[result, false]]);
+  let budget = MAX_BEHIND_INSTANCES;
+  for (const [container, isBehind] of isBehindInstance) {
     const isData = Array.isArray(container) || isPlainObject(container) || isMap(container) || isSet(container);
+    if (isBehind && budget-- === 0) return null;
     for (const child of childrenOf(container)) {
       if (!isInspectable(child)) continue;
-      if (isBinary(child)) buffers.add(bufferOf(child));
-      else if (isData) containers.add(child);
+      if (isBinary(child)) buffers.push(bufferOf(child));
+      else isBehindInstance.getOrInsert(child, isBehind || !isData);
     }
   }
   return buffers;
+}
+
+/** The result of `FileHandle.write` repeats its argument, which is no reason to keep the memory. */
+function isWriteResult(result: object): boolean {
+  return Object.hasOwn(result, "bytesWritten") && /^buffers?,bytesWritten$/.test(Object.keys(result).sort().join());
 }
 
 function isInspectable(value: unknown): value is object {
