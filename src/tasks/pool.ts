@@ -178,8 +178,8 @@ export class Pool extends PoolClient implements AsyncDisposable {
       keepAlive,
     });
     if (keepAlive === false) this.shutdown.keepAliveWhileBusy(this.#closable);
-    this.#host.onEnd = () => this.wake(1);
-    this.#host.onAllowance = (owner, count) => owner === SELF && this.allow(count);
+    this.#host.onEnd = () => this.tasks.wake(1);
+    this.#host.onAllowance = (owner, count) => owner === SELF && this.tasks.allow(count);
     if (options.progress) this.#endProgress = showProgress(() => this.progress());
     attachmentOf(store).pendingReads.beforeBlocking.push((missing, deadline) => {
       const { scheduler, actorRegistry } = this.#host;
@@ -275,7 +275,7 @@ export class Pool extends PoolClient implements AsyncDisposable {
   }
 
   /** @internal */
-  protected get unfinishedCount(): number {
+  get unfinishedCount(): number {
     return this.#host.scheduler.state.topLevelCount;
   }
 
@@ -381,7 +381,7 @@ export class Pool extends PoolClient implements AsyncDisposable {
       if (!this.store.closed) attachmentOf(this.store).waits.poll();
     } finally {
       attachmentOf(this.store).staysOpen = false;
-      this.wake(Infinity);
+      this.tasks.wake(Infinity);
     }
   }
 
@@ -391,7 +391,7 @@ export class Pool extends PoolClient implements AsyncDisposable {
   }
 
   /** @internal */
-  protected add(call: TaskCall): void {
+  add(call: TaskCall): void {
     this.#host.scheduler.add(call, SELF);
     // The caller may be an actor, because actors run in this process if no other process can open the store.
     const context = this.workers === 0 ? currentContext() : undefined;
@@ -405,7 +405,7 @@ export class Pool extends PoolClient implements AsyncDisposable {
   }
 
   /** @internal */
-  protected override checkOpen(): void {
+  override checkOpen(): void {
     if (this.#isClosed) throw new InvalidArgumentError("the pool is closed", { store: this.store.name });
   }
 }

@@ -4,7 +4,7 @@ import { startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import { type GatedStore, gateOf, inspectorOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServedCode } from "../../tasks/code/served-code.ts";
-import type { CallObserver } from "../../tasks/host/task-host.ts";
+import type { CallObserver } from "../../tasks/host/placement.ts";
 import { isResubmittable } from "../../tasks/protocol/messages.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";

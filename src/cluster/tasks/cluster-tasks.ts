@@ -8,7 +8,7 @@ import type { Store } from "../../store/store.ts";
 import { resumeStream } from "../../tasks/client/stream.ts";
 import type { EndingActor } from "../../tasks/host/actors.ts";
 import { waitingCalls } from "../../tasks/host/deadlocks.ts";
-import type { Placement } from "../../tasks/host/task-host.ts";
+import type { Placement } from "../../tasks/host/placement.ts";
 import { TaskError } from "../../tasks/protocol/errors.ts";
 import type { ActorAddress, FoundActor, WaitingCall } from "../../tasks/protocol/messages.ts";
 import type { ActorCommand, TaskCall } from "../../tasks/protocol/task-call.ts";

@@ -158,7 +158,7 @@ export class ServedTasks {
     const receive = (message: unknown) => {
       if (!isClientRequest(message)) throw new TypeError("invalid task request");
       outbox.setUnhurried("isUnhurried" in message);
-      host.receive(message, outbox, owner);
+      host.requests.receive(message, outbox, owner);
     };
     const read = readJsonLines(receive, checkRequestLine);
     connection.read(chunk => {

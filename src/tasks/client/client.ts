@@ -1,19 +1,17 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { isCallback } from "../../base/arguments.ts";
-import { race, whenAborted } from "../../base/async/race.ts";
+import { race } from "../../base/async/race.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
-import { RETAIN_REFERENCE } from "../../codec/wire/constants.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
-import type { EncodedCopy } from "../../object/encoded.ts";
 import { holdRefs, isRef, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
-import { attachmentOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
+import { pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { type ValueOf, watched } from "../../store/target.ts";
 import { beginWait } from "../../store/wait/thread-waits.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
-import { discard, holdArguments, isPending, type ListSource, pendingRefs } from "../protocol/arguments.ts";
+import { discard, holdArguments, pendingRefs } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { TaskQueueFullError, UnfinishedCallsError } from "../protocol/errors.ts";
 import { requestedErrors } from "../protocol/failure.ts";
@@ -22,7 +20,6 @@ import {
   type ActorAddress,
   type ActorId,
   type Answers,
-  type JobOptions,
   type Question,
   type Subject,
   wordsOf,
@@ -32,7 +29,6 @@ import { type BoundMethod, callWithin, METHOD } from "./actor-call.ts";
 import { asCompleted } from "./as-completed.ts";
 import { CallSender, cancelled, keyOf } from "./call-sender.ts";
 import { currentCaller, currentContext, currentJob } from "./context.ts";
-import type { CallRequest } from "./deferred-calls.ts";
 import {
   type AllMapOptions,
   checkMap,
@@ -45,19 +41,17 @@ import {
   type MapOptions,
   type Mapper,
 } from "./map.ts";
-import { type Items, isCollection, type MapPool } from "./map-chunks.ts";
+import { type Items, isCollection, type MapCalls, type MapPool } from "./map-chunks.ts";
 import { type MapSettings, MapStream } from "./map-stream.ts";
 import { OpenStreams } from "./open-streams.ts";
 import { type ArgumentList, captureContext, withContext } from "./propagation.ts";
-import { SentFunctions } from "./sent-functions.ts";
 import { Shutdown } from "./shutdown.ts";
 import { Signals } from "./signals.ts";
-import { RefStream, resumeStream, type StreamCell, withoutValues } from "./stream.ts";
-import { checkRef, jobOptionsOf } from "./submit-options.ts";
+import { RefStream, resumeStream, type StreamCell } from "./stream.ts";
+import { checkRef } from "./submit-options.ts";
 import {
   type BoundTask,
   type CallOptions,
-  isGenerator,
   type NoGenerator,
   type RefsOfCall,
   type Submitted,
@@ -66,36 +60,9 @@ import {
   type TaskWithOptions,
   unbind,
 } from "./task.ts";
+import { submitFor, TaskCalls } from "./task-calls.ts";
 import { callsOf } from "./unread-failures.ts";
 import { type OwnCall, Waits, wordsOfCalls } from "./waits.ts";
-
-/** What the host needs to know about a call's arguments. */
-interface Inputs extends Pick<TaskCall, "consumes"> {
-  /** The arguments that are refs. */
-  readonly refs: readonly ObjectRef[];
-  readonly isDependent: boolean;
-}
-
-const NO_INPUTS: Inputs = { consumes: undefined, refs: [], isDependent: false };
-
-/** A task call that the host does not have yet. It must not retain the arguments, whose views would fill the store. */
-interface Submission {
-  readonly task: Task;
-  /** The chunks of a `map` have none. */
-  readonly own?: OwnCall;
-  readonly inputs: Inputs;
-  readonly options: CallOptions;
-  /** With "map", runs the task once per argument and returns one array of results. */
-  readonly kind: CallRequest["kind"];
-  /** Set if something other than `options.signal` may stop the call by force. */
-  readonly hasSignal?: true;
-  /** If set, the results are `BareRef`s, and are added to this list for the caller to release. */
-  readonly bareResults?: BareRef[];
-  /** See `TaskCall.onEnd`. */
-  readonly onEnd?: (() => void) | undefined;
-  /** If it aborts while the call waits for room in the queue or the store, the call is not submitted. */
-  readonly stopped?: AbortSignal;
-}
 
 /**
  * The pool API that is available both in applications and inside tasks.
@@ -109,59 +76,53 @@ export abstract class PoolClient implements TaskPool {
   abstract readonly workers: number;
 
   /** @internal The number of workers on other nodes, which `map` also keeps busy. */
-  protected otherWorkers = 0;
+  otherWorkers = 0;
   /** @internal Whether the host is in this process. `add` then takes over a `BareRef` to the arguments, and calls `onEnd`. */
   protected readonly isHost: boolean = false;
   /**
    * @internal The `queue` option. Unlimited in a closed pool, so that calls fail instead of waiting. Also unlimited
    * inside a task, which counts toward the limit itself and so could deadlock.
    */
-  protected queueLimit = Infinity;
+  queueLimit = Infinity;
   /** @internal */
   readonly streams = new OpenStreams();
   /** @internal */
-  protected readonly shutdown = new Shutdown({
+  readonly shutdown: Shutdown = new Shutdown({
     streams: this.streams,
     deferredCount: () => this.sender.deferred.all.size,
-    abort: results => this.#signals.cancel(results.map(wordsOf)),
+    abort: results => this.signals.cancel(results.map(wordsOf)),
   });
 
-  readonly #functions = new SentFunctions();
   /** @internal */
-  protected readonly sender = new CallSender({
+  readonly sender: CallSender = new CallSender({
     store: () => this.store,
     limit: () => this.queueLimit,
     isHost: () => this.isHost,
     isIdle: () => this.isHost && this.unfinishedCount === 0,
     runningCount: () => this.ask("countRunning", currentJob() ?? 0).catch(() => 0),
-    onUndeferred: () => this.wake(1),
+    onUndeferred: () => this.tasks.wake(1),
     track: work => this.shutdown.track(work, 0),
   });
-  readonly #signals = new Signals(this);
+  /** @internal */
+  readonly signals: Signals = new Signals(this);
+  /** @internal */
+  protected readonly tasks: TaskCalls = new TaskCalls(this);
   readonly #applicationWaits = new Waits();
   readonly #taskWaits = new WeakMap<object, Waits>();
-  /** How many calls the queue accepts beyond its limit for now. */
-  #allowance = 0;
-  /** `submitAsync` calls waiting for space in the queue. */
-  readonly #waiting: {
-    readonly resolve: () => void;
-    readonly signal: AbortSignal | undefined;
-    readonly own: OwnCall | undefined;
-  }[] = [];
 
   /** @internal Whether the host is a cluster node, so tasks may run on other nodes. */
-  protected get isNode(): boolean {
+  get isNode(): boolean {
     return false;
   }
 
   /** @internal Hands a call to the host, or throws. */
-  protected abstract add(call: TaskCall): void;
+  abstract add(call: TaskCall): void;
 
   /** @internal Passes on the batched calls now, instead of in the next microtask. */
   abstract flush(): void;
 
   /** @internal The number of calls that count toward `queueLimit`. */
-  protected abstract readonly unfinishedCount: number;
+  abstract readonly unfinishedCount: number;
 
   /** @internal Returns the host's answer to a question. */
   abstract ask<Q extends Question>(question: Q, about: Subject<Q>): Promise<Answers[Q]>;
@@ -203,7 +164,7 @@ export abstract class PoolClient implements TaskPool {
       // A deferred call whose caller has a promise may have no results yet.
       const results = new Set(calls.map(call => call.results));
       this.sender.fail(call => (results.has(call.results) ? cancelled(call.name) : undefined));
-      this.#signals.cancel(wordsOfCalls(calls));
+      this.signals.cancel(wordsOfCalls(calls));
     };
   }
 
@@ -216,182 +177,23 @@ export abstract class PoolClient implements TaskPool {
     return await own.deliver(this.shutdown.track(started));
   }
 
-  get #queueRoom(): number {
-    return this.queueLimit + this.#allowance - this.unfinishedCount - this.sender.deferred.taskCount;
-  }
-
   /** @internal See `Task.submit`. */
   submit(task: Task, args: readonly unknown[], options: CallOptions = {}): RefsOfCall {
     const own = this.beginCall();
     this.checkOpen();
-    if (this.#queueRoom <= 0) throw new TaskQueueFullError(this.queueLimit);
-    const call = { task, own, inputs: this.#inputsOf(args), options, kind: "submit" as const };
-    return this.#send(call, this.#listOf(task, options)(args)) as RefsOfCall;
+    if (this.tasks.queueRoom <= 0) throw new TaskQueueFullError(this.queueLimit);
+    const call = { task, own, inputs: this.tasks.inputsOf(args), options, kind: "submit" as const };
+    return this.tasks.send(call, this.tasks.listOf(task, options)(args)) as RefsOfCall;
   }
 
   /** @internal See `Task.submitAsync`. */
   async submitAsync(task: Task, args: readonly unknown[], options: CallOptions = {}): Promise<RefsOfCall> {
     const own = this.beginCall();
     this.checkOpen();
-    const call = { task, own, inputs: this.#inputsOf(args), options, kind: "submitAsync" as const };
-    const submitted = this.#submitWhenFits(call, this.#listOf(task, options)(args));
+    const call = { task, own, inputs: this.tasks.inputsOf(args), options, kind: "submitAsync" as const };
+    const submitted = this.tasks.submitWhenFits(call, this.tasks.listOf(task, options)(args));
     // An `await` would retain the arguments.
     return submitted instanceof Promise ? own.deliver(submitted) : submitted;
-  }
-
-  // Submits a call, capturing its arguments now. Returns a promise only if it must wait for queue or store space. With
-  // the `code` option, the first element of `list` is the function.
-  #submitWhenFits(call: Submission, list: ListSource): RefsOfCall | Promise<RefsOfCall> {
-    call.stopped?.throwIfAborted();
-    // A cancelled call needs no place in the queue, because it fails at once.
-    const signal = call.stopped ?? call.options.signal;
-    if (this.#queueRoom <= 0 && !signal?.aborted) {
-      // Copy the arguments to private memory while waiting. Running tasks may need the store's space to finish.
-      const copy = isRef(list) ? undefined : this.#copyOf(list, call.own);
-      const [waiting, source] = [{ ...call, options: { ...call.options } }, copy ?? list];
-      const submitted = this.#whenQueueHasSpace(call, signal, () => this.#submitWhenFits(waiting, source));
-      submitted.catch(() => copy?.[Symbol.dispose]());
-      return this.shutdown.track(submitted);
-    }
-    this.checkOpen();
-    return this.#send(call, list);
-  }
-
-  #copyOf(list: ListSource, own: OwnCall | undefined): EncodedCopy {
-    own?.beginArguments();
-    try {
-      return valuesOf(this.store).codec.encoder.encodeCopy(list);
-    } finally {
-      own?.endArguments();
-    }
-  }
-
-  #request(
-    own: OwnCall | undefined,
-    request: CallRequest,
-    list: unknown,
-    concurrency: number,
-  ): Promise<void> | undefined {
-    own?.beginArguments();
-    try {
-      const sent = this.sender.submit(request, list, concurrency);
-      // The results of other calls would be retained.
-      if (own !== undefined && (sent !== undefined || request.kind === "run")) own.results = request.results;
-      return sent;
-    } finally {
-      own?.endArguments();
-    }
-  }
-
-  #send(call: Submission, list: ListSource): RefsOfCall | Promise<RefsOfCall> {
-    const { task, own, inputs, options, kind, hasSignal, stopped: signal = options.signal } = call;
-    const rules = jobOptionsOf(task.options, options, hasSignal);
-    const { isDependent } = inputs;
-    // Tasks that the scheduler may start ahead of others must not be deferred behind them.
-    const { priority = 0, resources, cpus } = rules;
-    const rank = priority || resources || cpus === 0 ? JSON.stringify([Math.sign(priority), resources, cpus]) : "";
-    const key = isDependent ? `dependent ${rank}` : rank;
-    const returns = kind === "map" ? undefined : (options.returns ?? task.options.returns);
-    const isStream = kind !== "map" && isGenerator(task.run);
-    const resultCount = returns ?? (isStream ? 2 : 1);
-    const results: ObjectRef[] = call.bareResults ?? [];
-    const send = (args: ObjectRef) => this.#add(call, rules, args, results, isStream);
-    const request = { name: task.name, kind, key, priority, isDependent, signal, results, resultCount, send };
-    const refs = () => {
-      const [first, second] = results as [ObjectRef<number>, ObjectRef<StreamCell | null>];
-      own?.setResolved(inputs.refs);
-      if (kind === "submit" || kind === "submitAsync") this.shutdown.unread.watch(own!, first, results);
-      return returns !== undefined ? [...results] : isStream ? new RefStream(first, second, this) : first;
-    };
-    return this.#request(own, request, list, this.workers + this.otherWorkers || 1)?.then(refs) ?? refs();
-  }
-
-  #inputsOf(args: readonly unknown[]): Inputs {
-    if (!args.some(mayFreeSpace)) return NO_INPUTS;
-    const isDependent = args.map(firstOf).some(value => isRef(value) && isPending(this.store, value));
-    return { consumes: true, refs: args.filter(isRef), isDependent };
-  }
-
-  async #whenQueueHasSpace<T>(
-    { task, own }: Submission,
-    signal: AbortSignal | undefined,
-    submit: () => T | Promise<T>,
-  ): Promise<T> {
-    try {
-      // Recheck after waking, because another call may have filled the queue again.
-      while (this.#queueRoom <= 0 && !signal?.aborted) {
-        const { promise, resolve } = Promise.withResolvers<void>();
-        const forget = signal && whenAborted(signal, resolve);
-        if (own !== undefined) own.abort = resolve;
-        this.#waiting.push({ resolve, signal, own });
-        await promise;
-        forget?.();
-        if (own?.isCancelled) throw cancelled(task.name);
-      }
-      return await submit();
-    } catch (error) {
-      // The call failed without using its place in the queue, so wake the next waiter.
-      this.wake(1);
-      throw error;
-    }
-  }
-
-  /** @internal Allows `count` calls beyond the limit, as the host is postponing tasks until their consumers arrive. */
-  protected allow(count: number): void {
-    this.#allowance = count;
-    this.wake(count);
-  }
-
-  /** @internal Wakes up to `count` of the calls that wait for space in the queue. One that finds none would lose its turn. */
-  protected wake(count: number): void {
-    for (let woken = 0; this.#waiting.length > 0 && woken < Math.min(count, this.#queueRoom);) {
-      const { resolve, signal, own } = this.#waiting.shift()!;
-      resolve();
-      if (!signal?.aborted && !own?.isCancelled) woken++;
-    }
-  }
-
-  // Returns a builder of the argument list to store. It adds the caller's context, and with `code` the function.
-  #listOf(
-    task: Task,
-    { returns, shared }: CallOptions & Pick<ArgumentList, "shared">,
-    holds?: DisposableStack,
-  ): (args: readonly unknown[]) => ArgumentList {
-    const context = captureContext();
-    const extras = shared ? { shared } : returns === 1 ? { returns } : undefined;
-    if (!task.options.code) return args => withContext(args, context, extras);
-    const code = this.#functions.put(this.store, task);
-    // Later chunks of a `map` need the captured refs, even if the caller disposes of its own.
-    if (Array.isArray(code)) for (const ref of code) holds?.use(ref[RETAIN_REFERENCE]());
-    return args => withContext([code, ...args], context, extras);
-  }
-
-  // Whether a call's arguments may be pending, remote or spilled when its turn comes. Other calls can be packed.
-  #listsNeeds({ isDependent }: Inputs): boolean {
-    return isDependent || this.isNode || this.sender.deferred.taskCount > 0 || attachmentOf(this.store).segment.spills;
-  }
-
-  #add(call: Submission, rules: JobOptions, args: ObjectRef, results: ObjectRef[], isStream: boolean): void {
-    const { task, inputs, options, kind, onEnd } = call;
-    const { consumes, refs } = inputs;
-    const needs = refs.length > 0 && this.#listsNeeds(inputs) ? refs : undefined;
-    const { near, signal } = options;
-    // Unused fields are undefined, so that all calls have one shape and messages omit them.
-    this.add({
-      module: task.module,
-      task: task.identity.key,
-      code: task.options.code || undefined,
-      each: kind === "map" || undefined,
-      stream: isStream || undefined,
-      consumes,
-      args,
-      results: isStream ? withoutValues(this.store, results) : results,
-      options: rules,
-      needs: needs?.map(ref => refsOf(this.store).borrow(ref)),
-      near,
-      onEnd,
-    });
-    if (signal !== undefined) this.#signals.watch(signal, results[0]!);
   }
 
   /** @internal Returns a ref to the result of a "call", a promise for the value of a "run", or a `RefStream`. Fills `results`. */
@@ -418,7 +220,9 @@ export abstract class PoolClient implements TaskPool {
     };
     const resultCount = form === "stream" ? 2 : 1;
     const request = { name: method, kind, key, priority: 0, actor, results, resultCount, send };
-    const sent = this.#request(own, request, withContext(args, captureContext()), concurrency)?.then(() => results[0]!);
+    const sent = submitFor(this.sender, own, request, withContext(args, captureContext()), concurrency)?.then(
+      () => results[0]!,
+    );
     // Release the ref explicitly, or the freed arguments would occupy a table entry until the next GC.
     if (sent !== undefined) return own.deliver(this.#valueOf(sent, results).finally(() => stored?.[Symbol.dispose]()));
     if (kind === "run") return own.deliver(this.#valueOf(results[0]!, results));
@@ -454,7 +258,7 @@ export abstract class PoolClient implements TaskPool {
   protected abstract sendCall(actor: ActorAddress, call: MethodCall): void;
 
   /** @internal @throws InvalidArgumentError if the pool is closed */
-  protected checkOpen(): void {}
+  checkOpen(): void {}
 
   /** @internal Resumes or stops a generator task that is paused at `checkpoint`. */
   resumeStream(checkpoint: ObjectRef, shouldContinue: boolean): void {
@@ -540,9 +344,9 @@ export abstract class PoolClient implements TaskPool {
       const { task: called, options } = unbind(task, "run", this);
       const own = this.beginCall();
       const ended = this.isHost ? Promise.withResolvers<void>() : undefined;
-      const inputs = this.#inputsOf(args);
+      const inputs = this.tasks.inputsOf(args);
       const call = { task: called, own, inputs, options, kind: "run" as const, bareResults, onEnd: ended?.resolve };
-      const submitted = this.#submitWhenFits(call, this.#listOf(called, options)(args));
+      const submitted = this.tasks.submitWhenFits(call, this.tasks.listOf(called, options)(args));
       return own.deliver(this.#valueOf(submitted, bareResults, ended?.promise));
     } catch (error) {
       for (const result of bareResults) discard(result);
@@ -668,7 +472,7 @@ export abstract class PoolClient implements TaskPool {
     if (shared) pendingOf(this.store).fulfil(shared, settings.args, true);
     const extras = shared ? { shared } : undefined;
     const calls =
-      "task" in target ? this.#mapTask(target, settings, extras, stack) : this.#mapMethod(target, settings, extras);
+      "task" in target ? this.tasks.forMap(target, settings, extras, stack) : this.#mapMethod(target, settings, extras);
     const holds = stack.move();
     const awaited = [own, ...callsOf(settings.args), ...callsOf(Array.isArray(items) ? items : [])];
     const pool: MapPool = {
@@ -678,7 +482,7 @@ export abstract class PoolClient implements TaskPool {
       track: work => void this.shutdown.track(work, 0),
       deliver: wait => own.waits.deliver(awaited, wait),
       cancel: result => this.cancel(result),
-      abort: results => this.#signals.cancel(results.map(wordsOf)),
+      abort: results => this.signals.cancel(results.map(wordsOf)),
       [Symbol.dispose]: () => holds.dispose(),
     };
     const stream = new MapStream(pool, items, settings);
@@ -686,26 +490,11 @@ export abstract class PoolClient implements TaskPool {
     return stream;
   }
 
-  #mapTask(
-    { task, options }: TaskWithOptions,
+  #mapMethod(
+    { actor, method, limits }: BoundMethod,
     settings: MapSettings,
-    extras: Shared,
-    holds: DisposableStack,
+    extras: Pick<ArgumentList, "shared"> | undefined,
   ): MapCalls {
-    const abortable = (settings.signal ?? settings.timeoutMs) !== undefined && { hasSignal: true as const };
-    const sharedRefs = settings.args.filter(isRef);
-    return {
-      name: task.name,
-      workers: () => this.workers + this.otherWorkers,
-      listOf: this.#listOf(task, extras ?? {}, holds),
-      submit: (items, list, stopped) => {
-        const call = { task, inputs: this.#inputsOf(items.concat(sharedRefs)), options, stopped, ...abortable };
-        return this.#submitWhenFits({ ...call, kind: "map" }, list) as ObjectRef | Promise<ObjectRef>;
-      },
-    };
-  }
-
-  #mapMethod({ actor, method, limits }: BoundMethod, settings: MapSettings, extras: Shared): MapCalls {
     const { number, node, concurrency = 1 } = actor;
     const [context, caller, actorCall] = [captureContext(), currentCaller(), currentContext()?.call];
     const sharedRefs = settings.args.filter(isRef);
@@ -728,17 +517,4 @@ export abstract class PoolClient implements TaskPool {
       },
     };
   }
-}
-
-type MapCalls = Pick<MapPool, "name" | "workers" | "listOf" | "submit">;
-type Shared = Pick<ArgumentList, "shared"> | undefined;
-
-/** Whether consuming this argument may free store space: it is a ref, a stream, or an array that starts with one. */
-function mayFreeSpace(argument: unknown): boolean {
-  const first = firstOf(argument);
-  return isRef(first) || first instanceof RefStream;
-}
-
-function firstOf(argument: unknown): unknown {
-  return Array.isArray(argument) ? argument[0] : argument;
 }

@@ -22,9 +22,8 @@ const COPY_OVERHEAD_BYTES = 200;
 
 export type Items = Iterable<unknown> | AsyncIterable<unknown>;
 
-/** The pool operations that a map needs. Disposal releases what all chunks share. */
-export interface MapPool extends Disposable {
-  readonly store: Store;
+/** What differs between a map of a task and one of a method. */
+export interface MapCalls {
   /** The name of the task or method. */
   readonly name: string;
   /** How many calls can run at once, across all nodes. */
@@ -33,6 +32,11 @@ export interface MapPool extends Disposable {
   listOf(items: readonly unknown[]): readonly unknown[];
   /** Submits a chunk. Returns a promise only if it must wait. */
   submit(items: readonly unknown[], list: ListSource, stopped: AbortSignal): ObjectRef | Promise<ObjectRef>;
+}
+
+/** The pool operations that a map needs. Disposal releases what all chunks share. */
+export interface MapPool extends MapCalls, Disposable {
+  readonly store: Store;
   flush(): void;
   /** Makes `close` wait for `work`. */
   track(work: Promise<void>): void;

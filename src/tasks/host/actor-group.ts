@@ -8,7 +8,8 @@ import { discard, isStored, isUnfinished } from "../protocol/arguments.ts";
 import { type Loan, type MethodCall, resultsOf } from "../protocol/task-call.ts";
 import { ActorState } from "../state-machine/actor.ts";
 import { DRAIN_POLL_MS, GROUP_AHEAD_MS, GROUP_BUSY_WAIT_MS } from "../timeouts.ts";
-import { type ActorHost, type ActorServices, actorGone, DISPOSED, type EndedActor, refuseCall } from "./actor-host.ts";
+import { actorGone, DISPOSED, type EndedActor } from "./actor-exit.ts";
+import { type ActorHost, type ActorServices, refuseCall } from "./actor-host.ts";
 import { ActorQueue, type Call } from "./actor-queue.ts";
 
 /** Maximum calls that an actor gets beyond its `concurrency`. */

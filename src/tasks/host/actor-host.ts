@@ -15,7 +15,7 @@ import { ActorDiedError, TaskCancelledError, TaskError, WorkerDiedError } from "
 import {
   type ErrorText,
   errorTextOf,
-  Failure,
+  type Failure,
   failureOf,
   rejectResults,
   requestedErrors,
@@ -43,6 +43,7 @@ import type { Scheduler } from "../scheduler/scheduler.ts";
 import { ActorState } from "../state-machine/actor.ts";
 import { isFinal, type Job } from "../state-machine/job.ts";
 import { ACTOR_STOP_GRACE_MS, DRAIN_POLL_MS, REMOTE_ACTOR_STOP_MS } from "../timeouts.ts";
+import { type ActorExit, actorGone, DISPOSED, type EndedActor } from "./actor-exit.ts";
 import { ActorProcess, type ActorProcesses, type ProcessEvents } from "./actor-process.ts";
 import { ActorQueue, type Call } from "./actor-queue.ts";
 import type { Client } from "./clients.ts";
@@ -83,29 +84,6 @@ export interface ActorServices {
   onAdd(): void;
   onFinished(call: MethodCall, hasFailed: boolean): void;
   onRequest(message: FromClient, from: Client, actor: ActorHost): void;
-}
-
-/** Why an instance of an actor is gone. Another node stores this as the result of the actor's job. */
-export interface ActorExit {
-  readonly why: string;
-  /** What its constructor has thrown. */
-  readonly cause?: unknown;
-  readonly mayRestart: boolean;
-  /** See `FailureData`. */
-  readonly isRequested?: boolean;
-}
-
-export const DISPOSED: ActorExit = {
-  why: "it was disposed, its creator exited, or its pool closed",
-  mayRestart: false,
-  isRequested: true,
-};
-
-/** Details of a stopped actor, for the errors of later calls. */
-export interface EndedActor extends Omit<ActorExit, "mayRestart"> {
-  readonly type: string;
-  readonly pid: number;
-  readonly node?: string | undefined;
 }
 
 export interface ActorCondition {
@@ -632,10 +610,4 @@ export function refuseCall({ store, onFinished }: ActorServices, call: MethodCal
   rejectResults(store, resultsOf(call), actorGone(`${ended.type}.${call.method}`, ended));
   freeArguments(store, call.args);
   onFinished(call, true);
-}
-
-/** The failure of a call whose actor has stopped or died. */
-export function actorGone(task: string, { why, pid, node, cause, isRequested }: Omit<EndedActor, "type">): Failure {
-  const message = `the actor of call "${task}" is gone: ${why}`;
-  return new Failure({ kind: "actor", message, task, pid, node, isRequested, ...(cause !== undefined && { cause }) });
 }

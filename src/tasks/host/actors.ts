@@ -19,15 +19,9 @@ import {
 } from "../protocol/messages.ts";
 import type { MethodCall } from "../protocol/task-call.ts";
 import { UNREACHABLE_ACTOR_POLL_MS } from "../timeouts.ts";
+import type { EndedActor } from "./actor-exit.ts";
 import { GroupHost } from "./actor-group.ts";
-import {
-  type ActorCondition,
-  ActorHost,
-  type ActorServices,
-  type ActorSettings,
-  type EndedActor,
-  refuseCall,
-} from "./actor-host.ts";
+import { type ActorCondition, ActorHost, type ActorServices, type ActorSettings, refuseCall } from "./actor-host.ts";
 import type { Call } from "./actor-queue.ts";
 import { announceName } from "./name-use.ts";
 

@@ -1,53 +1,41 @@
 import { resolve } from "node:path";
 import { WaitGroup } from "../../base/async/wait-group.ts";
-import { LockTimeoutError } from "../../base/errors.ts";
 import { now, type Timeout } from "../../runtime/time/clock.ts";
-import { attachmentOf, type GatedStore, gateOf, pendingOf, refsOf } from "../../store/access.ts";
+import { attachmentOf, type GatedStore, gateOf, refsOf } from "../../store/access.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
-import type { JobQueue } from "../state-machine/job-queue.ts";
 import { ACTOR_STOP_GRACE_MS } from "../timeouts.ts";
 import { watchBlockedJobs } from "./blocked-jobs.ts";
 import "../client/names.ts";
-import { ObjectRef, parsedOriginOf, refAt } from "../../object/ref.ts";
-import { dispatcher, ignore } from "../../rpc/dispatch.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import { ignore } from "../../rpc/dispatch.ts";
 import { unixMs } from "../../runtime/process/process.ts";
 import type { Store } from "../../store/store.ts";
-import type { LockGate } from "../../store/wait/lock-gate.ts";
 import type { Progress } from "../client/progress.ts";
-import { resumeStream, withoutValues } from "../client/stream.ts";
 import type { ServedCode } from "../code/served-code.ts";
 import type { OutputListener } from "../process/output-relay.ts";
-import { hasYielded, isPending, isStored } from "../protocol/arguments.ts";
-import { Failure, failureOf, rejectResults, requestFailure } from "../protocol/failure.ts";
+import { hasYielded } from "../protocol/arguments.ts";
 import type {
   AbandonRequest,
   ActorAddress,
   ActorId,
-  ActorRequest,
-  Answers,
   ClientRequests,
   FoundActor,
-  FromClient,
-  Question,
-  RefWords,
-  Subject,
-  SubmitMessage,
-  WaitingCall,
   Welcome,
 } from "../protocol/messages.ts";
-import { type ActorCommand, type MethodCall, resultsOf, type TaskCall } from "../protocol/task-call.ts";
+import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
 import { awaitedBy } from "../scheduler/explain.ts";
 import { Scheduler, type SchedulerOptions } from "../scheduler/scheduler.ts";
 import { isCancelled } from "../state-machine/cancel.ts";
 import { isAssigned, isOnWorker, type Job } from "../state-machine/job.ts";
-import { fulfilWhenFits } from "../worker/fulfil.ts";
 import { AbandonedCalls } from "./abandoned-calls.ts";
 import { GroupHost } from "./actor-group.ts";
-import type { ActorHost, ActorServices } from "./actor-host.ts";
+import type { ActorServices } from "./actor-host.ts";
 import type { ActorProcesses } from "./actor-process.ts";
-import { type ActorReport, Actors, type OtherNodes } from "./actors.ts";
-import { type Client, Clients } from "./clients.ts";
+import { type ActorReport, Actors } from "./actors.ts";
+import { Clients } from "./clients.ts";
 import { watchDeadlocks } from "./deadlocks.ts";
+import type { CallObserver, Placement } from "./placement.ts";
+import { type Answerers, Requests } from "./requests.ts";
 
 /** A message names at most this many actors. */
 const MAX_BLOCKERS = 5;
@@ -76,78 +64,13 @@ export interface HostOptions extends SchedulerOptions {
   readonly log?: ActorServices["log"];
 }
 
-/** Routes task and actor calls to the nodes of a cluster. */
-export interface Placement extends OtherNodes {
-  /** Chooses a node for a call and adds the call to the scheduler, possibly asynchronously. */
-  place(call: TaskCall, owner: number, parent: number | undefined): void;
-  /** Whether a node is still being chosen for any of this client's calls. Later calls must not overtake those. */
-  isPlacing(owner: number): boolean;
-  /** Called for each job that has ended. With `isKept`, a node that is running it should go on. */
-  onEnd(job: Job, isKept: boolean): void;
-  onDisconnect(owner: number): void;
-  /** Takes over a queued job whose required code version is no longer on this node, because the files were edited. */
-  onLacksCode(job: Job): void;
-  /** Whether another node's workers run this version of a compiled program. */
-  hasExecutable(version: string): boolean;
-  /** Resumes or stops a generator that is paused on another node. */
-  resumeStream(node: string, checkpoint: string, goesOn: boolean): void;
-  /** This node's ID. */
-  readonly node: string;
-  nameOf(node: string): string;
-  /** Lets the arguments of a call overflow when they are fetched from other nodes. */
-  allowOverflow(needs: readonly ObjectRef[] | undefined): void;
-  /** Describes what a job in the cluster's queue is waiting for, for status reports. */
-  awaitedBy(job: Job): string;
-  blockersOf(job: Job): string[];
-  /** The jobs that are on offer to other nodes. */
-  readonly queues: Iterable<JobQueue>;
-  /** Finds a named actor on any node. @throws (rejects) DirectoryUnavailableError, NodeUnavailableError */
-  findActor(name: string): Promise<FoundActor | undefined>;
-  /** The calls of actors on other nodes. `cancel` ignores any other result. */
-  readonly actorCalls: {
-    call(actor: ActorAddress, call: MethodCall): void;
-    cancel(result: ObjectRef): void;
-    readonly all: Iterable<Pick<MethodCall, "result" | "origin" | "client">>;
-    /** The number of this client's unfinished calls that it has not cancelled. */
-    countOf(owner: number | undefined): number;
-  };
-  /** Collects the `waitingCalls` of the other nodes. */
-  waitingCalls(): Promise<WaitingCall[]>;
-  /** Passes a command to the node that has been granted an actor's job. */
-  command(job: Job, command: ActorCommand): void;
-  /** Counts the calls that a client's tasks and actors have made on other nodes. See `TaskHost.countCalls`. */
-  countCalls(owner: number, max: number): Promise<number>;
-  /** See `Actors.dispose`. */
-  endActor(actor: ActorAddress, waitMs: number | undefined): Promise<number>;
-}
-
-/** Learns of the calls that are submitted on this node, wherever they run. */
-export interface CallObserver {
-  onSubmit(call: TaskCall): void;
-  /** The call's `version` has changed. */
-  onVersion(call: TaskCall): void;
-  onEnd(job: Job): void;
-  /** Only for actors on other nodes. */
-  onActorCall(method: string, result: ObjectRef): void;
-}
-
-/** The sender of a request, and the progress of its handling. */
-interface Sender {
-  readonly client: Client;
-  readonly owner: number;
-  /** Set if the client is an actor. */
-  readonly actor: ActorHost | undefined;
-  /** How many of the request's calls have been accepted. After a lock timeout, handling resumes at this index. */
-  taken: number;
-}
-
 /** Runs its clients' tasks and actors in child processes. */
 export class TaskHost {
   readonly welcome: Welcome;
   readonly #store: GatedStore;
-  readonly #gate: LockGate<Store>;
   readonly #served: ServedCode | undefined;
   readonly #abandoned = new AbandonedCalls();
+  readonly requests: Requests;
   readonly scheduler: Scheduler;
   /** Undefined outside a cluster. */
   placement: Placement | undefined;
@@ -174,7 +97,7 @@ export class TaskHost {
   constructor(store: GatedStore, options: HostOptions) {
     const { workers, directory, inlineStore, served, node, code = false, forwardsLines = false } = options;
     this.#store = store;
-    this.#gate = gateOf(store);
+    this.requests = new Requests(this, store, served);
     this.#served = served;
     this.welcome = { workers, isNode: node !== undefined };
     const settings: ActorProcesses = {
@@ -203,7 +126,7 @@ export class TaskHost {
     this.#ownsResults = options.ownsResults === true;
     this.scheduler = new Scheduler(store, settings, options, {
       onRequest: (message, worker) =>
-        "printed" in message ? this.#onPrinted(message) : this.receive(message, worker, 0),
+        "printed" in message ? this.#onPrinted(message) : this.requests.receive(message, worker, 0),
       onEnd: job => this.#ended(job),
       onStall: (queued, warning) => this.clients.warn(queued, warning, "PLASMID_STALLED"),
       isLeftToOwner: job =>
@@ -239,7 +162,7 @@ export class TaskHost {
       onRequest: (message, child, actor) => {
         // Attribute an actor's output and child actors to the client that created it, and its tasks to no client (0).
         if ("printed" in message) this.#onPrinted(message, actor.owner);
-        else this.receive(message, child, "createActor" in message ? actor.owner : 0, actor);
+        else this.requests.receive(message, child, "createActor" in message ? actor.owner : 0, actor);
       },
     });
     served?.listeners.add(() => this.scheduler.replaceWorkers());
@@ -362,7 +285,7 @@ export class TaskHost {
   /** Removes a client, cancels its tasks, and stops its named actors unless they are detached. */
   disconnect(owner: number): void {
     // Its postponed requests go first.
-    this.#gate.run(() => {
+    gateOf(this.#store).run(() => {
       this.clients.delete(owner);
       this.scheduler.cancelAll(owner);
       void this.actorRegistry.endAllOf(owner);
@@ -443,10 +366,7 @@ export class TaskHost {
     await this.actorRegistry.endAll(() => this.scheduler.close(), actorGraceMs);
   }
 
-  /** `asker` is the number of the actor that asks, if one does. */
-  readonly answers: {
-    readonly [Q in Question]: (about: Subject<Q>, owner: number, asker?: number) => Answers[Q] | Promise<Answers[Q]>;
-  } = {
+  readonly answers: Answerers = {
     findActor: name => this.placement?.findActor(name) ?? this.findOwnActor(name),
     listActors: () => this.actors.map(({ id: _id, isDetached: _is, state: _state, note: _note, ...info }) => info),
     trace: () => this.scheduler.history.trace,
@@ -456,58 +376,6 @@ export class TaskHost {
     endActor: ({ actor, waitMs }, _, asker) =>
       this.disposeActor(actor, this.actorRegistry.get(asker ?? 0)?.id === String(actor.number) ? undefined : waitMs),
   };
-
-  /** Handles a request. `owner` is the client's id (0 for workers). */
-  receive(message: FromClient, client: Client, owner: number, actor?: ActorHost): void {
-    const sender = { client, owner, actor, taken: 0 };
-    this.#gate.run(store => this.#handle(message, store, sender));
-  }
-
-  readonly #handle = dispatcher<Omit<ClientRequests, "printed">, [store: Store, sender: Sender], FromClient>({
-    submit: ({ submit, hasNewCode }, store, sender) => {
-      if (hasNewCode) this.#served?.expire();
-      for (; sender.taken < submit.length; sender.taken++) this.#accept(store, submit[sender.taken]!, sender);
-      const otherWorkers = this.scheduler.queue?.otherWorkers;
-      sender.client.send({ taken: submit.length, ...(otherWorkers !== undefined && { otherWorkers }) });
-      this.clients.watch();
-    },
-    cancel: ({ cancel }, store) => this.cancel(store, refAt(cancel)),
-    abandoned: (request, store) => this.abandon(store, request),
-    cancelAbandoned: (request, store) => this.abandon(store, request),
-    gate: ({ gate, goesOn }, store) => this.#resumeStream(store, gate, goesOn),
-    callActor: ({ callActor: sent }, store, { client, owner, actor }) => {
-      const { method, actor: address } = sent;
-      // Negate the client's ID so that it cannot collide with a job number, which is positive.
-      const caller = actor?.number ?? sent.caller ?? -owner;
-      const origin = actor?.originOf(sent.actorCall) ?? (owner === 0 ? this.originOf(caller) : undefined);
-      const isTaken = this.#attempt(store, method, resultsOf(sent), false, ([result, cell]) => {
-        // Only its readers may hold a stream.
-        if (cell !== undefined) this.release(cell);
-        const first = cell && refsOf(store).borrow(cell);
-        const args = refsOf(store).bind(refAt(sent.args));
-        const needs = sent.needs?.map(words => refsOf(store).borrowAt(words));
-        this.callActor(address, {
-          method,
-          args,
-          result: result!,
-          first,
-          caller,
-          owner: actor?.owner ?? (caller > 0 ? this.scheduler.jobs.get(caller)?.owner : -caller),
-          client: owner,
-          needs,
-          isReceived: true,
-          origin,
-        });
-      });
-      if (!isTaken) this.countCall(owner, true);
-      client.send({ taken: 1 });
-      this.clients.watch();
-    },
-    createActor: ({ createActor, answer }, store, sender) =>
-      this.#answer(store, answer, store => this.#createFor(store, createActor, sender)),
-    ask: ({ ask, about, answer }, store, { owner, actor }) =>
-      this.#answer(store, answer, () => this.answers[ask](about as never, owner, actor?.number)),
-  });
 
   /** The origin of the actor calls of a job. */
   originOf(number: number): MethodCall["origin"] {
@@ -525,46 +393,20 @@ export class TaskHost {
     this.clients.send(job?.owner ?? owner, lines);
   }
 
-  #accept(store: Store, message: SubmitMessage, { owner, actor }: Sender): void {
-    const { args, results, options, parent, needs, near, actorCall, ...named } = message;
-    const isResubmitted = this.clients.resubmits(owner, options);
-    const isTaken = this.#attempt(store, named.task, results, isResubmitted, promised => {
-      // Only its readers may hold a stream.
-      if (named.stream) this.release(promised[1]!);
-      const call = {
-        ...named,
-        args: refsOf(store).bind(refAt(args)),
-        results: named.stream ? withoutValues(store, promised) : promised,
-        options,
-        ...(needs !== undefined && { needs: needs.map(words => refsOf(store).borrowAt(words)) }),
-        // The caller may have disposed of its ref meanwhile.
-        ...(near !== undefined && { near: refsOf(store).tryHold(refAt(near)) }),
-      };
-      // If the submitting task or actor was loaded from another node's bundle, load this task from it too.
-      const file = this.scheduler.jobs.get(parent ?? 0)?.call.file ?? actor?.settings.file;
-      const accepted = this.#withCode(file === undefined || call.code ? call : { ...call, file }, owner);
-      this.observer?.onSubmit(accepted);
-      this.#route(accepted, owner, parent);
-      actor?.queue.addSubtask(store, actorCall, call.results[0]!);
-    });
-    if (!isTaken && parent === undefined) this.clients.countEnd(owner, true);
-  }
-
   #willBeResubmitted({ owner, call }: Job): boolean {
     return this.clients.resubmits(owner, call.options) && !hasYielded(this.#store, call);
-  }
-
-  #resumeStream(store: Store, text: string, goesOn: boolean): void {
-    const checkpoint = ObjectRef.parse(text);
-    const node = parsedOriginOf(checkpoint)?.node;
-    if (this.placement === undefined || node === undefined || node === this.placement.node)
-      resumeStream(store, checkpoint, goesOn);
-    else this.placement.resumeStream(node, text, goesOn);
   }
 
   /** Runs a call here or on another node. @throws if the rules forbid its module, or it can never run */
   submit(call: TaskCall, owner: number, parent?: number): void {
     this.#route(this.#withCode(call, owner), owner, parent);
+  }
+
+  /** Like `submit`, for the call of a client, of which the observer learns too. */
+  accept(call: TaskCall, owner: number, parent: number | undefined): void {
+    const accepted = this.#withCode(call, owner);
+    this.observer?.onSubmit(accepted);
+    this.#route(accepted, owner, parent);
   }
 
   /** Records that a call runs another version than it was submitted with. */
@@ -603,25 +445,8 @@ export class TaskHost {
     else this.scheduler.add(call, owner, parent, true);
   }
 
-  async #createFor(store: Store, request: ActorRequest, { owner, actor }: Sender): Promise<ActorId> {
-    const { module, type, rules, args, parent, placement: sent } = request;
-    const job = this.scheduler.jobs.get(parent ?? 0);
-    // If the creating task or actor was loaded from another node's bundle, load this actor from it too.
-    const file = job?.call.file ?? actor?.settings.file;
-    const bind = (words: RefWords) => refsOf(store).bind(refAt(words));
-    const needs = sent?.needs?.map(words => refsOf(store).borrowAt(words));
-    const placement = sent && {
-      options: { ...sent.options, idempotent: false, retries: 0 },
-      needs,
-      near: sent.near && refsOf(store).tryHold(refAt(sent.near)),
-    };
-    // A placed actor's module is checked later, when its job is submitted.
-    const source =
-      file !== undefined ? { module, file } : { module: placement ? module : this.#actorModule(module, owner) };
-    return await this.createActor(store, { ...source, type, args: bind(args), placement }, rules, job?.owner ?? owner);
-  }
-
-  #actorModule(module: string, owner: number): string {
+  /** Returns the local path of the module of an actor. @throws if the rules forbid it */
+  actorModule(module: string, owner: number): string {
     const served = this.#served;
     if (served === undefined) return module;
     const local = served.admit(module);
@@ -637,52 +462,6 @@ export class TaskHost {
 
   #isRemote({ node }: ActorAddress): boolean {
     return this.placement !== undefined && node !== undefined && node !== this.placement.node;
-  }
-
-  // Takes ownership of a client's promised results and runs `work`. If `work` throws, rejects them and returns false.
-  // With `isShared`, the client remains their owner, so that they stay pending if this process exits.
-  #attempt(
-    store: Store,
-    task: string,
-    results: readonly RefWords[],
-    isShared: boolean,
-    work: (promised: ObjectRef[]) => void,
-  ): boolean {
-    let promised: ObjectRef[] = [];
-    try {
-      const take = (ref: ObjectRef) => (isShared && refsOf(store).tryHold(ref)) || pendingOf(store).promise(ref);
-      // The first cell of a stream that was dropped is gone already, but its `done` must still be settled.
-      const isGone = (ref: ObjectRef) => !isPending(store, ref) && !isStored(store, ref);
-      promised = results.map(words => refAt(words)).map((ref, i) => (i > 0 && isGone(ref) ? ref : take(ref)));
-      work(promised);
-      return true;
-    } catch (error) {
-      // The gate repeats the request.
-      if (error instanceof LockTimeoutError) throw error;
-      // `promised` is empty if taking ownership failed. The results are then gone, so there is nothing to reject.
-      rejectResults(store, promised, failureOf(error, { task, pid: 0 }));
-      return false;
-    }
-  }
-
-  #answer(store: Store, words: RefWords, work: (store: Store) => unknown): void {
-    const isAwaited = this.#attempt(store, "actor", [words], false, ([answer]) => void this.#reply(answer!, work));
-    // The client has exited, but its request still takes effect.
-    if (!isAwaited) this.#gate.retry(work).catch(ignore);
-  }
-
-  async #reply(answer: ObjectRef, work: (store: Store) => unknown): Promise<void> {
-    let value: unknown;
-    try {
-      value = (await this.#gate.retry(work)) ?? null;
-    } catch (error) {
-      value = requestFailure(error, { task: "actor", pid: process.pid });
-    }
-    if (value instanceof Failure) rejectResults(this.#store, [answer], value);
-    else if (!this.#store.closed) await this.#gate.retry(store => fulfilWhenFits(store, answer, value)).catch(ignore);
-    // If the reply is a new actor, also release the ref that keeps it alive, or it would live until our next GC.
-    const token = (value as Partial<ActorId> | null)?.token;
-    if (!this.#store.closed) refsOf(this.#store).release(token === undefined ? [answer] : [answer, token]);
   }
 
   #ended(job: Job): void {

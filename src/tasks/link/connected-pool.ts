@@ -143,7 +143,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     stopping: () => (this.#isServerStopping = true),
     running: ({ running, allowance }) => {
       this.#runningCount = running;
-      if (allowance !== undefined) this.allow(allowance);
+      if (allowance !== undefined) this.tasks.allow(allowance);
     },
     warning: ({ warning, code }) => warn(code, warning),
     printed: ({ printed, isError }) => {
@@ -194,7 +194,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     this.unfinishedCount -= ended;
     this.#doneCount += ended;
     this.#failedCount += failed;
-    this.wake(ended);
+    this.tasks.wake(ended);
   }
 
   /**
@@ -268,7 +268,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     // Other processes may be waiting for these results, for which no server is responsible.
     for (const request of [...unanswered, ...sent, ...this.#unsentRequests.takeAll()])
       rejectRequest(request, "cancelled", what => `the pool of ${what} was closed`);
-    this.wake(Infinity);
+    this.tasks.wake(Infinity);
   }
 
   /** Like `close`, but if a wait has just failed, it first cancels the calls that are being waited for. */
@@ -277,7 +277,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   }
 
   /** @internal */
-  protected override add(call: TaskCall): void {
+  override add(call: TaskCall): void {
     this.checkOpen();
     this.unfinishedCount++;
     super.add(call);
@@ -317,7 +317,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   }
 
   /** @internal */
-  protected override checkOpen(): void {
+  override checkOpen(): void {
     const context = { store: this.store.name };
     if (this.#closing.signal.aborted) throw new NodeUnavailableError("the pool is closed", context, "connect again");
     if (this.#connection === undefined && this.#settings.reconnectTimeoutMs === 0)
@@ -399,7 +399,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     // This can be negative, because a stopping server reports the tasks that it leaves to the client as failed.
     const lost = this.unfinishedCount - queued.filter(({ call }) => call !== undefined).length;
     this.#runningCount = 0;
-    this.allow(0);
+    this.tasks.allow(0);
     this.#countFinished(lost, lost);
     const lostCalls = this.#callCount - queued.filter(isActorCall).length;
     this.#countReturned(lostCalls, lostCalls);

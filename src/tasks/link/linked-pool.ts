@@ -31,7 +31,7 @@ const AMPLE_QUEUE_ROOM = 1000;
 /** A pool whose host is in another process: a server's pool, or a worker's own pool as its tasks see it. */
 export class LinkedPool extends PoolClient {
   /** @internal Only a `ConnectedPool` counts its calls. */
-  protected unfinishedCount = 0;
+  unfinishedCount = 0;
   #store: Store;
   #welcome: Welcome;
   readonly #send: (message: FromClient) => void;
@@ -131,12 +131,12 @@ export class LinkedPool extends PoolClient {
   }
 
   /** @internal */
-  protected override get isNode(): boolean {
+  override get isNode(): boolean {
     return this.#welcome.isNode;
   }
 
   /** @internal */
-  protected add({ args, results, needs, near, ...named }: TaskCall): void {
+  add({ args, results, needs, near, ...named }: TaskCall): void {
     const { job: parent, call: actorCall } = currentContext() ?? {};
     const call = {
       ...named,
