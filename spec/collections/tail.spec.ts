@@ -2,6 +2,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { type Key, SharedMap, SharedSet } from "../../src/collections/index.ts";
 import { compareKeys } from "../../src/collections/keys.ts";
+import { IndexBuilder } from "../../src/collections/write/index-builder.ts";
 import { PartReader } from "../../src/store/read/part-reader.ts";
 import { Resolver } from "../../src/store/read/resolver.ts";
 import { cleanUpAfterEach, freshStore, sameStore } from "../store/fresh.ts";
@@ -63,6 +64,53 @@ test.each([false, true])("single changes by two Stores agree with a Map and a Se
     }
   })(),
 );
+
+test.each([false, true])("runs of single changes that branch and are read late agree with a Map (sorted: %p)", sorted =>
+  seeded(85, seed => {
+    const random = randomFrom(seed);
+    const store = freshStore();
+    const first = new Map<string, [Key, unknown]>([...products(300)].map(entry => [JSON.stringify(entry[0]), entry]));
+    store.put(SharedMap.from(first.values(), { sorted }), NAMED);
+    const keyOf = (n: number): Key => [`sku-${n}`, `sku-${n}+`, n, ["pair", n]][n % 4]!;
+    const manyShapes = (n: number) => Array.from({ length: n }, (_, i) => ({ [`field ${i}`]: i }));
+    const values = (n: number) => [
+      ...Array(12).fill(product(n)),
+      { [`field ${n % 40}`]: n },
+      manyShapes(n % 90),
+      "x".repeat((n % 40) * 1000),
+      new Uint8Array((n % 40) * 1000),
+    ];
+    const versions = [{ map: store.peek<SharedMap>("value")!, model: first }];
+    const check = ({ map, model }: (typeof versions)[0]) => {
+      const entries = [...model.values()];
+      expect([...map]).toEqual(sorted ? entries.sort(([a], [b]) => compareKeys(a, b)) : entries);
+    };
+    for (let n = 0; n < scaled(1500, 30_000); n++) {
+      let { map, model } = versions.at(random(25) === 0 ? random(versions.length) : -1)!;
+      const [key, other, value] = [keyOf(random(900)), keyOf(random(900)), values(n)[random(16)]];
+      model = new Map(model);
+      const deletes = random(40) === 0;
+      map = deletes ? map.without([key]) : map.with([[key, value]]);
+      deletes ? model.delete(JSON.stringify(key)) : model.set(JSON.stringify(key), [key, value]);
+      expect([map.size, map.get(other)]).toEqual([model.size, model.get(JSON.stringify(other))?.[1]]);
+      if (random(150) === 0) map = store.update("value", () => map);
+      if (versions.push({ map, model }) > 60) versions.shift();
+      if (random(50) === 0) check(versions[random(versions.length)]!);
+    }
+    for (const version of versions) check(version);
+  })(),
+);
+
+test("a run of single changes builds one table, and keeps the values as they were", () => {
+  const store = freshStore();
+  store.put(SharedMap.from<string, unknown>(products(5000)), NAMED)[Symbol.dispose]();
+  let map = store.peek<SharedMap<string>>("value")!;
+  using build = spyOn(IndexBuilder, "build");
+  const row = { n: 0 };
+  for (; row.n < 16; row.n++) map = map.with([[`sku-${row.n}`, row]]);
+  expect([map.size, map.get("sku-16"), build.mock.calls.length]).toEqual([5000, product(16), 0]);
+  expect([map.get("sku-3"), map.get("sku-15"), build.mock.calls.length]).toEqual([{ n: 3 }, { n: 15 }, 1]);
+});
 
 test("most updates of one entry write one object, and don't read what the previous one wrote", () => {
   const store = freshStore();

@@ -28,9 +28,9 @@ import {
   iterable,
   type Stream,
 } from "./source.ts";
-import { withEntries, withoutKeys } from "./versions/derive.ts";
+import { withoutKeys } from "./versions/derive.ts";
+import { withAdded } from "./versions/pending.ts";
 import { addsOnlyCopies, exportedLayout, storedLayout } from "./versions/stored.ts";
-import { layerBuilderFor } from "./versions/tail.ts";
 import { Builder } from "./write/builder.ts";
 
 const CONTENTS = contentsProperty("SharedMap", (map: SharedMap) => [...map].sort(([a], [b]) => canonicalOrder(a, b)));
@@ -160,9 +160,10 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
   with(entries: Iterable<readonly [K, V]>): SharedMap<K, V>;
   with(object: K extends string ? Readonly<Partial<Record<K, V>>> : never): SharedMap<K, V>;
   with(entries: unknown): SharedMap<K, V> {
-    const builder = layerBuilderFor(this.#entries.stack);
-    for (const entry of changes(entriesOf(entries), "with", "[[key, value]]")) builder.addEntry(entry);
-    return new SharedMap(withEntries(this.#entries.stack, builder));
+    const add = (builder: Builder) => {
+      for (const entry of changes(entriesOf(entries), "with", "[[key, value]]")) builder.addEntry(entry);
+    };
+    return new SharedMap(withAdded(this.#entries.stack, add));
   }
 
   /**

@@ -28,9 +28,9 @@ import {
   type SetLike,
 } from "./set-operations.ts";
 import { asyncIterable, type CollectionOptions, changes, isSorted, iterable, type Stream } from "./source.ts";
-import { withEntries, withoutKeys } from "./versions/derive.ts";
+import { withoutKeys } from "./versions/derive.ts";
+import { withAdded } from "./versions/pending.ts";
 import { addsOnlyCopies, exportedLayout, storedLayout } from "./versions/stored.ts";
-import { layerBuilderFor } from "./versions/tail.ts";
 import { Builder } from "./write/builder.ts";
 
 const CONTENTS = contentsProperty("SharedSet", (set: SharedSet) => [...set].sort(canonicalOrder));
@@ -126,9 +126,10 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @example `[...SharedSet.from([2, 3]).with([5])] // [2, 3, 5]`
    */
   with(members: Iterable<K>): SharedSet<K> {
-    const builder = layerBuilderFor(this.#entries.stack);
-    for (const member of changes(members, "with", "[member]")) if (!this.has(member as K)) builder.addKey(member);
-    return new SharedSet(withEntries(this.#entries.stack, builder));
+    const add = (builder: Builder) => {
+      for (const member of changes(members, "with", "[member]")) if (!this.has(member as K)) builder.addKey(member);
+    };
+    return new SharedSet(withAdded(this.#entries.stack, add));
   }
 
   /**

@@ -9,21 +9,22 @@ import type { ValueReader } from "./value-reader.ts";
 
 /** The tables of one version of a collection: a base, and layers of changes. Each layer overrides those before it. */
 export class Stack {
-  readonly tables: readonly Table[];
   readonly base: Table;
   readonly count: number;
   /** See `Layered`; 0 if no merge is postponed. */
   readonly retryAt: number;
   /** Set by `locate`: the index of the entry within the returned table. */
   item = 0;
+  protected builtTables: readonly Table[];
   // Caches a run: the positions `[#runStart, #runEnd)` are consecutive items of one table. A scan rarely leaves it.
   #runTable: Table;
   #runStart = 0;
   #runEnd = 0;
   #runShift = 0;
 
-  constructor(tables: readonly Table[], retryAt = 0) {
-    this.tables = tables;
+  /** `count` is for a subclass that has further changes. */
+  constructor(tables: readonly Table[], retryAt = 0, count?: number) {
+    this.builtTables = tables;
     this.retryAt = retryAt;
     this.base = this.#runTable = tables[0]!;
     this.count = this.base.items.count;
@@ -32,7 +33,11 @@ export class Stack {
       layer.checkMemory();
       this.count += layer.positions.length - layer.removed.length;
     }
-    if (tables.length === 1) this.#runEnd = this.count;
+    if (count !== undefined) this.count = count;
+  }
+
+  get tables(): readonly Table[] {
+    return this.builtTables;
   }
 
   /** See `Destination.isCopy`. */

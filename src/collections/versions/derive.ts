@@ -5,44 +5,54 @@ import { runSteps } from "../../base/async/steps.ts";
 import { compareKeys, isKey, isSameKey, type Key } from "../keys.ts";
 import { Stack } from "../read/stack.ts";
 import { Table } from "../read/table.ts";
-import { Builder } from "../write/builder.ts";
+import type { Builder } from "../write/builder.ts";
 import { Merger } from "../write/merger.ts";
 import { heldByEntries } from "./held-bytes.ts";
-import { finishLayer, merge } from "./merge.ts";
+import { type Changes, finishLayer, merge } from "./merge.ts";
 import { mergeStart } from "./merge-policy.ts";
-import { layerBuilderFor, tailOf, withinTail } from "./tail.ts";
+import { builderAfter, type SmallChanges, tailOf, takeSmallChange, withSmallLayer } from "./tail.ts";
+
+type Lists = Omit<Changes, "hidden">;
 
 /** Returns a new version with the entries in `builder` added or replaced. */
 export function withEntries(stack: Stack, builder: Builder): Stack {
   if (builder.count === 0) return stack;
-  if (builder.count === 1) {
-    const place = placeOf(stack, builder.last().key);
-    const position = Uint32Array.of(place >>> 1);
-    return withLayer(stack, builder, position, place & 1 ? position : new Uint32Array(0));
-  }
+  if (builder.count === 1) return withLayer(stack, builder, arrange([placeOf(stack, builder.last().key)]));
   const changes = new Table(builder.finishKeyed(stack.base.layout.sorted === true), undefined);
-  const { count } = changes.items;
-  const places = new Uint32Array(count).map((_, item) => {
+  const places = new Uint32Array(changes.items.count).map((_, item) => {
     changes.reader.open(changes.items, item);
     return placeOf(stack, changes.reader.readKey());
   });
   const order = places.map((_, item) => item).sort((a, b) => places[a]! - places[b]! || a - b);
   const output = new Merger(true);
   const copy = output.copierFrom(changes.layout);
-  const positions = new Uint32Array(count);
+  for (const item of order) copy(item);
+  return withLayer(stack, output, arrange(places.sort()));
+}
+
+/** Like `withEntries`, for entries that need no builder. */
+export function withSmallEntries(stack: Stack, { entries, shapes }: SmallChanges): Stack {
+  const isSorted = stack.base.layout.sorted === true;
+  const placed = entries.map(entry => ({ entry, place: placeOf(stack, entry.key) }));
+  placed.sort((a, b) => a.place - b.place || (isSorted ? compareKeys(a.entry.key, b.entry.key) : 0));
+  const ordered = { entries: placed.map(({ entry }) => entry), shapes };
+  return withLayer(stack, ordered, arrange(placed.map(({ place }) => place)));
+}
+
+/** Returns the lists of a layer whose entries have these ascending results of `placeOf`. */
+function arrange(places: ArrayLike<number>): Lists {
+  const positions = new Uint32Array(places.length);
   const removed: number[] = [];
-  for (const [i, item] of order.entries()) {
-    const place = places[item]!;
-    positions[i] = (place >>> 1) + i - removed.length;
-    if (place & 1) removed.push(place >>> 1);
-    copy(item);
+  for (let i = 0; i < places.length; i++) {
+    positions[i] = (places[i]! >>> 1) + i - removed.length;
+    if (places[i]! & 1) removed.push(places[i]! >>> 1);
   }
-  return withLayer(stack, output, positions, Uint32Array.from(removed));
+  return { positions, removed: new Uint32Array(removed) };
 }
 
 /** Returns a new version without these keys. Missing keys are ignored. */
 export function withoutKeys(stack: Stack, keys: Iterable<unknown>): Stack {
-  const output = layerBuilderFor(stack);
+  const output = builderAfter(stack.base, tailOf(stack)?.layout);
   const removed = new Set<number>();
   for (const key of keys) {
     const position = isKey(key) ? positionOf(stack, key) : -1;
@@ -51,22 +61,24 @@ export function withoutKeys(stack: Stack, keys: Iterable<unknown>): Stack {
     output.addTombstone(key);
   }
   if (removed.size === 0) return stack;
-  return withLayer(stack, output, new Uint32Array(0), Uint32Array.from(removed).sort());
+  const source = takeSmallChange(stack.base, output) ?? output;
+  return withLayer(stack, source, { positions: new Uint32Array(0), removed: Uint32Array.from(removed).sort() });
 }
 
 /**
  * Adds a layer, and folds the previous tail into it. Only tables that are not in a store yet are merged here. Merging
  * stored tables is left to the next put, which may be asynchronous.
  */
-function withLayer(old: Stack, source: Builder | Merger, positions: Uint32Array, removed: Uint32Array): Stack {
-  let hidden = heldByEntries(old, removed, source.refs);
+function withLayer(old: Stack, source: Builder | Merger | SmallChanges, { positions, removed }: Lists): Stack {
+  let hidden = heldByEntries(old, removed, "entries" in source ? undefined : source.refs);
   for (const position of removed) hidden += old.open(position).measureEntry();
   const changes = { positions, removed, hidden };
-  let stack = source instanceof Builder ? withinTail(old, source, changes) : undefined;
-  if (stack === undefined) {
-    stack = new Stack([...old.tables, runSteps(finishLayer(old.base, source, changes))], old.retryAt);
-    if (tailOf(old) !== undefined) stack = runSteps(merge(stack, old.tables.length - 1));
-  }
+  let stack =
+    "entries" in source
+      ? withSmallLayer(old, source, changes)
+      : new Stack([...old.tables, runSteps(finishLayer(old.base, source, changes))], old.retryAt);
+  if (tailOf(old) !== undefined && stack.tables.length > old.tables.length)
+    stack = runSteps(merge(stack, old.tables.length - 1));
   const start = mergeStart(stack, stack.tables.findLastIndex(({ stores }) => stores.length > 0) + 1);
   return start === stack.tables.length - 1 ? stack : runSteps(merge(stack, start));
 }

@@ -25,6 +25,9 @@ export interface Span {
   readonly end: number;
 }
 
+/** The tables that entries depend on. */
+export type Shaped = Pick<f.Layout, "strings" | "shapes" | "buffers" | "refs">;
+
 /** Receives the number and the value of the first entry with a key, and those of a later one. */
 export type OnRepeat = (key: Key, entries: [first: number, later: number], values: unknown[]) => void;
 
@@ -102,15 +105,8 @@ export class Builder {
   }
 
   /** See `EntryValueWriter.adoptShapes`. */
-  adoptShapes(source: f.Layout): void {
-    this.#writer.adoptShapes(source);
-  }
-
-  /** Whether the entries of a layer have the same bytes here. */
-  hasShapesOf({ strings, buffers, refs, shapes }: f.Layout): boolean {
-    if (strings || buffers || refs) return false;
-    const own = this.shapes().shapes;
-    return shapes === undefined || shapes === own || (own !== undefined && startsWith(own, shapes));
+  adoptShapes(source: Shaped): void {
+    this.#writer.adoptShapes({ ...source, version: f.VERSION, entries: new AreaBuilder().area() });
   }
 
   /** Returns a copy of the shape table, so that adding entries later doesn't change the result. */
@@ -245,6 +241,14 @@ export function keysAt(count: number, open: (cursor: Cursor, entry: number) => v
       return hashOfAscii(cursor.bytes, cursor.pass(tag), cursor.p, seed);
     },
   };
+}
+
+/** Whether the entries of `layer` have the same bytes in a table with the shapes of `other`. */
+export function fitsShapes({ strings, buffers, refs, shapes }: Shaped, other: Shaped): boolean {
+  if (strings || buffers || refs) return false;
+  return (
+    shapes === undefined || shapes === other.shapes || (other.shapes !== undefined && startsWith(other.shapes, shapes))
+  );
 }
 
 /** Whether an area begins with the items of `start`, at the same addresses. */
