@@ -214,15 +214,33 @@ test("the copy that a function gets is what the store would return", () => {
     expect(encode(store.internals.codec.copy(value, identity, Infinity)!.value)).toEqual(encode(store.peek(ref)));
   };
   fc.assert(fc.property(fc.anything(all), fc.boolean(), isExact), { numRuns: 200 });
+  fc.assert(fc.property(fc.jsonValue(), fc.boolean(), isExact), { numRuns: 200 });
   const shared = {};
   const bytes = new Uint8Array(8);
   for (const value of [
     JSON.parse('{"__proto__":{"a":[1]}}'),
     [shared, shared],
+    { rows: Array.from({ length: 2000 }, (_, i) => (i % 1999 === 0 ? shared : { i })) },
+    Object.assign([], { 0: 1, 2: undefined }),
+    { [Symbol.for("key")]: 1, value: Symbol.for("value") },
+    Object.defineProperty({}, "hidden", { value: [1] }),
+    Object.defineProperty({}, "getter", { get: () => [1], enumerable: true }),
+    Object.freeze({ list: Object.freeze([-0, Number.NaN, 1n]) }),
+    Array.from({ length: 1000 }).reduce(inner => ({ inner }), {}),
+    { map: SharedMap.from({ a: 1 }) },
     [bytes, new Float64Array(bytes.buffer)],
     bytes.subarray(1),
     ["x".repeat(200_000), new Float64Array(1 << 13)],
     ...[[], new Date(), new Map(), new Uint8Array(1)].map(value => Object.assign(value, { extra: 1 })),
   ])
     for (const identity of [true, false]) isExact(value, identity);
+  for (const member of [Object.setPrototypeOf(new Map([[1, 2]]), Object.prototype), () => 1, Symbol()])
+    expect(() => store.internals.codec.copy([{ member }], true, Infinity)).toThrow(EncodeError);
+});
+
+test("the copy of plain data shares no object with it, except for collections", () => {
+  const value = { rows: [{ tags: ["a"] }], map: SharedMap.from({ a: 1 }) };
+  const copy = freshStore().internals.codec.copy(value, undefined, Infinity)!.value as typeof value;
+  const parts = (root: typeof value) => [root, root.rows, root.rows[0], root.rows[0]!.tags, root.map];
+  expect(parts(copy).map((part, i) => part === parts(value)[i])).toEqual([false, false, false, false, true]);
 });
