@@ -91,11 +91,6 @@ export class AutomaticNames {
     return this.#state === SUSPENDED;
   }
 
-  /** Whether the message has an automatic name, or may have any. */
-  get isInUse(): boolean {
-    return this.#state >= USED;
-  }
-
   get isForced(): boolean {
     return this.#state === FORCED;
   }

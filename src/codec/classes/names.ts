@@ -127,7 +127,7 @@ function replace(name: Name, known: Callable): void {
 /** Lets a value be written under a name that readers resolve to another. */
 function supersede(name: Name, value: Callable): void {
   formerNames.set(value, name);
-  const prototype = prototypeOf(value);
+  const prototype: unknown = value.prototype;
   if (typeof prototype === "object" && prototype !== null) classes.set(prototype, value);
 }
 
@@ -211,10 +211,10 @@ export function registeredName(value: Callable): Name | undefined {
 /** Returns the registered class that has this prototype, if any. */
 export function registeredClass(prototype: object): Callable | undefined {
   const known = classes.get(prototype);
-  if (known !== undefined && prototypeOf(known) === prototype && nameOf(known) !== undefined) return known;
+  if (known !== undefined && known.prototype === prototype && nameOf(known) !== undefined) return known;
   if (misses.prototypes.has(prototype)) return undefined;
   for (const value of namesByValue.keys()) {
-    if (prototypeOf(value) !== prototype) continue;
+    if (value.prototype !== prototype) continue;
     classes.set(prototype, value);
     return value;
   }
@@ -234,10 +234,6 @@ export function adoptedClass(prototype: object): Callable | undefined {
 /** Whether any registered class or function has the same `name` property. */
 export function hasNamesake({ name }: Callable): boolean {
   return name !== "" && namesByValue.keys().some(other => other.name === name);
-}
-
-function prototypeOf(value: Callable): unknown {
-  return (value as { prototype?: unknown }).prototype;
 }
 
 export function findNamed(name: string, module: string | null): Callable | undefined {

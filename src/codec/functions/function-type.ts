@@ -40,7 +40,7 @@ export const functionType: Composite<Function> = {
   pairs: false,
   step(index, key) {
     if (index < HEAD) return HEAD_STEPS[index]!;
-    return index >= HEAD && (index - HEAD) % 3 === 2 ? memberStep(1, key) : "";
+    return (index - HEAD) % 3 === 2 ? memberStep(1, key) : "";
   },
   fieldsToCreate: 4,
   guard: refuseCode,

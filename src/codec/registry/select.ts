@@ -43,11 +43,6 @@ export function isPlainObject(object: object): boolean {
   return isOrdinaryObject(object, Object.keys(object));
 }
 
-/** Whether an object is a built-in without a subclass, own properties or a serializer. May return false if unsure. */
-export function isBareBuiltin(value: object, prototype: object): boolean {
-  return typeByPrototype.get(prototype)?.isBare?.(value) === true && !isSerialized(prototype);
-}
-
 /** Whether an array or object needs no extension type. If false, `typeOf` decides. */
 export function isPlain(value: object, prototype: object | null, { code }: TypeOptions): boolean {
   if (Array.isArray(value)) return isPlainArray(value);

@@ -1,17 +1,10 @@
 import type { Builtin, Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 
-interface RawJson {
-  readonly rawJSON: string;
-}
-
-export const { rawJSON, isRawJSON } = JSON as unknown as {
-  rawJSON(text: string): RawJson;
-  isRawJSON(value: unknown): value is RawJson;
-};
+export const { rawJSON, isRawJSON } = JSON;
 
 /** The result of `JSON.rawJSON`: `[text]`. It has no prototype, so `baseTypeOf` selects this type. */
-export const rawJson: Composite<RawJson> & Builtin<RawJson> = {
+export const rawJson: Composite<RawJSON> & Builtin<RawJSON> = {
   label: "raw JSON",
   mutators: [],
   contents: () => [],
