@@ -2,7 +2,7 @@ import { ELEMENT_BYTES, viewName } from "../buffers/typed-array.ts";
 import { compositeOf, labelOf } from "../registry/by-code.ts";
 import { bigIntFromBytes } from "../types/scalars.ts";
 import * as c from "../wire/constants.ts";
-import { elementStep, memberStep, type Step } from "../wire/path.ts";
+import { elementStep, memberStep, type Step, showKey } from "../wire/path.ts";
 import type { Bytes } from "./bytes.ts";
 import type { Tables } from "./tables.ts";
 
@@ -48,7 +48,6 @@ export interface Item {
 }
 
 const noStep: Step = () => "";
-const MAX_PREVIEW_LENGTH = 60;
 
 function leaf(type: string, preview: string | null, value?: unknown, how: How = "copied"): Item {
   return { type, preview, how, value, count: 0, step: noStep, end: -1, buffer: -1 };
@@ -88,11 +87,7 @@ function bigint(value: bigint): Item {
 }
 
 function text(value: string): Item {
-  return leaf("string", quote(value), value);
-}
-
-function quote(value: string): string {
-  return JSON.stringify(value.length <= MAX_PREVIEW_LENGTH ? value : `${value.slice(0, MAX_PREVIEW_LENGTH)}…`);
+  return leaf("string", showKey(value), value);
 }
 
 function skipped(bytes: Bytes, size: number, name: string): Item {
@@ -111,7 +106,7 @@ function readExtension(bytes: Bytes, size: number, code: number, tables: Tables 
   if (end > bytes.bytes.length) bytes.fail("the message is cut off");
   if (code === c.EXT_REPEATED_STRING && tables !== null) {
     const value = tables.readString(bytes, size);
-    return leaf("string, repeated", quote(value), value, "again");
+    return leaf("string, repeated", showKey(value), value, "again");
   }
   const item = readPayload(bytes, size, code, end);
   if (item.count === 0 && item.end < 0) bytes.p = end;
