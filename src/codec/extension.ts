@@ -89,3 +89,9 @@ export interface Composite<T extends object = object> extends ObjectType {
    */
   fill(object: T, fields: readonly unknown[], decoder: DecodeContext): boolean | object;
 }
+
+/** Returns the common members of a composite that always has `count` fields, all of which `create` needs. */
+export function fixedFields(code: number, count: number, step: Step = () => "") {
+  const fill = (_: object, fields: readonly unknown[]) => fields.length === count;
+  return { kind: "composite", code, pairs: false, step, fieldsToCreate: count, fill } as const;
+}

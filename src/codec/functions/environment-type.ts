@@ -1,6 +1,6 @@
 import * as types from "node:util/types";
 import { isObject } from "../classes/intrinsics.ts";
-import type { Composite } from "../extension.ts";
+import { type Composite, fixedFields } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { BuiltinValue, builtinName } from "./builtin.ts";
 import { adopt, Bindings, BuiltEnvironment, Environment, environmentOf, isScope } from "./environment.ts";
@@ -12,12 +12,8 @@ import { refuseCode } from "./unsupported-code.ts";
 
 /** Encodes a scope's variable names and its outer scope. The values follow separately, in `bindingsType`. */
 export const environmentType: Composite<Environment> = {
-  kind: "composite",
-  code: c.EXT_ENVIRONMENT,
+  ...fixedFields(c.EXT_ENVIRONMENT, 2),
   prototypes: [Environment.prototype, BuiltEnvironment.prototype],
-  pairs: false,
-  step: () => "",
-  fieldsToCreate: 2,
   guard: refuseCode,
   owns: () => true,
 
@@ -28,8 +24,6 @@ export const environmentType: Composite<Environment> = {
     const list = names === "" ? [] : names.split(" ");
     return list.every(isVariableName) ? adopt(new BuiltEnvironment(list, outer)) : null;
   },
-
-  fill: (_, fields) => fields.length === 2,
 };
 
 /** A scope's variable values. Encoded as the map `{ null: environment, true: outer bindings or null, name: value }`. */

@@ -3,7 +3,7 @@ import { warnOnce } from "../../base/warnings.ts";
 import { loadedValue } from "../automatic/resolve.ts";
 import { isClassLike, isObject } from "../classes/intrinsics.ts";
 import type { DecodeContext } from "../context.ts";
-import type { Composite } from "../extension.ts";
+import { type Composite, fixedFields } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { memberStep } from "../wire/path.ts";
 import { BuiltinValue, builtinName, builtinNamed, nameOfDefault } from "./builtin.ts";
@@ -165,12 +165,8 @@ function inherit(fn: Function, parent: unknown, traits: number): boolean {
 
 /** A global or a module export, encoded by name: `[module or null, name]`. */
 export const builtinType: Composite = {
-  kind: "composite",
-  code: c.EXT_BUILTIN,
+  ...fixedFields(c.EXT_BUILTIN, 2),
   prototypes: [BuiltinValue.prototype, Imported.prototype],
-  pairs: false,
-  step: () => "",
-  fieldsToCreate: 2,
   guard: refuseCode,
   owns: () => true,
 
@@ -197,8 +193,6 @@ export const builtinType: Composite = {
     if (module !== null) decodedImports.set(value as object, new Imported(value, module, name));
     return value as object;
   },
-
-  fill: (_, fields) => fields.length === 2,
 };
 
 /** Selects the type for a function when the `code` option is set. */

@@ -1,7 +1,7 @@
 import { isBlobState } from "../../runtime/values/native-class.ts";
 import { accepts, currentClass, engineClass, getterOf, isPolyfill } from "../classes/intrinsics.ts";
 import { UnsupportedValue } from "../classes/unsupported-reasons.ts";
-import type { Builtin, Composite } from "../extension.ts";
+import { type Builtin, type Composite, fixedFields } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 
 const EngineBlob = engineClass<typeof Blob>("Blob");
@@ -23,17 +23,13 @@ export abstract class BlobSource {
 
 /** A Blob or File: `[type, name, lastModified, bytes]`. The middle two are null for a Blob. */
 export const blob: Composite<Blob> & Builtin<Blob> = {
+  ...fixedFields(c.EXT_BLOB, 4),
   label: "Blob",
   mutators: [],
   contents: () => null,
   text: () => null,
-  kind: "composite",
-  code: c.EXT_BLOB,
   prototypes: [...new Set([EngineBlob.prototype, EngineFile.prototype])],
   isInstance: value => accepts(typeOfBlob, value),
-  pairs: false,
-  step: () => "",
-  fieldsToCreate: 4,
   owns: (value, key) => isPolyfill(EngineBlob, value) || isBlobState(value as Blob, key),
 
   fields(value, encoder) {
@@ -50,8 +46,6 @@ export const blob: Composite<Blob> & Builtin<Blob> = {
     if (typeof name !== "string" || typeof lastModified !== "number") return null;
     return new (currentClass(EngineFile, "arrayBuffer"))([data], name, { type, lastModified });
   },
-
-  fill: (_, fields) => fields.length === 4,
 };
 
 /** Returns a Blob's metadata. In Bun, Blob and File share one prototype. */

@@ -1,6 +1,6 @@
 import * as types from "node:util/types";
 import { nativeAncestor } from "../classes/unsupported-reasons.ts";
-import type { Builtin, Composite } from "../extension.ts";
+import { type Builtin, type Composite, fixedFields } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 
 const PRIMITIVES = ["number", "string", "boolean", "bigint", "symbol"];
@@ -15,17 +15,13 @@ const SYMBOL = prototypeOf(Symbol.iterator);
 
 /** A boxed primitive, such as `Object(5)`. */
 export const boxed: Composite & Builtin = {
+  ...fixedFields(c.EXT_BOXED, 1, () => ".valueOf()"),
   label: "boxed value",
   mutators: [],
   contents: value => [unboxed(value)],
   text: () => null,
-  kind: "composite",
-  code: c.EXT_BOXED,
   prototypes: [NUMBER, STRING, BOOLEAN, BIGINT, SYMBOL],
   isInstance: types.isBoxedPrimitive,
-  pairs: false,
-  step: () => ".valueOf()",
-  fieldsToCreate: 1,
 
   owns(value, key) {
     if (typeof key === "symbol" || !types.isStringObject(value)) return false;
@@ -42,8 +38,6 @@ export const boxed: Composite & Builtin = {
   create([primitive]) {
     return PRIMITIVES.includes(typeof primitive) ? (Object(primitive) as object) : null;
   },
-
-  fill: (_, fields) => fields.length === 1,
 };
 
 function unboxed(value: object): unknown {

@@ -16,7 +16,7 @@ import {
 } from "../classes/serializers.ts";
 import { constructorOf, UnsupportedValue } from "../classes/unsupported-reasons.ts";
 import type { EncodeContext } from "../context.ts";
-import type { Composite } from "../extension.ts";
+import { type Composite, fixedFields } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { REDUCE_FOR_STORE } from "../wire/parts.ts";
 import type { Step } from "../wire/path.ts";
@@ -139,13 +139,9 @@ function setState(object: Record<string, unknown>, key: string, value: unknown):
 
 /** The result of a class's serializer: `[class, data]`. */
 export const serialized: Composite = {
-  kind: "composite",
-  code: c.EXT_SERIALIZED,
+  ...fixedFields(c.EXT_SERIALIZED, 2, serializeStep),
   prototypes: [],
-  pairs: false,
-  step: serializeStep,
   isCustom: true,
-  fieldsToCreate: 2,
 
   fields(value, encoder) {
     const custom = customOf(value);
@@ -170,8 +166,6 @@ export const serialized: Composite = {
     foreign?.add(value);
     return value;
   },
-
-  fill: (_, fields) => fields.length === 2,
 };
 
 /** Refuses a builder with an automatic name that a reader would not call. */

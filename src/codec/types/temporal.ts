@@ -1,5 +1,5 @@
 import { accepts, getterOf } from "../classes/intrinsics.ts";
-import type { Builtin, Composite } from "../extension.ts";
+import { type Builtin, type Composite, fixedFields } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 
 /** The parts of a Temporal class used here. Some runtimes, and TypeScript's library, lack Temporal. */
@@ -65,17 +65,13 @@ export function isZonedDateTime(value: object): boolean {
 
 /** A Temporal object: `[class name, string]`. */
 export const temporal: Composite & Builtin = {
+  ...fixedFields(c.EXT_TEMPORAL, 2),
   label: "Temporal",
   mutators: [],
   contents: value => [kindOf(value).write(value)],
   text: String,
-  kind: "composite",
-  code: c.EXT_TEMPORAL,
   prototypes: [...kindOfPrototype.keys()],
   isInstance: value => [...kinds.values()].some(({ holds }) => holds(value)),
-  pairs: false,
-  step: () => "",
-  fieldsToCreate: 2,
 
   fields(value) {
     const kind = kindOf(value);
@@ -88,8 +84,6 @@ export const temporal: Composite & Builtin = {
     if (kind === undefined) throw new Error(`this runtime has no Temporal.${name}; decode with one that does`);
     return kind.read(text);
   },
-
-  fill: (_, fields) => fields.length === 2,
 };
 
 function kindOf(value: object): Kind {

@@ -2,7 +2,7 @@ import { isHeadersLazy, wrongReceiverTest } from "../../runtime/values/native-cl
 import { searchParamsOf } from "../classes/engine-classes.ts";
 import { accepts, currentClass, engineClass, getterOf, isPolyfill } from "../classes/intrinsics.ts";
 import type { MessageState } from "../context.ts";
-import type { Builtin, Composite } from "../extension.ts";
+import { type Builtin, type Composite, fixedFields } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { entryStep } from "../wire/path.ts";
 import { reduced } from "./custom.ts";
@@ -35,18 +35,14 @@ function isEngineURL(value: object): value is URL {
 
 /** A URL: `[href]`. */
 export const url: Composite<URL> & Builtin<URL> = {
+  ...fixedFields(c.EXT_URL, 1, () => ".href"),
   label: "URL",
   mutators: "href protocol username password host hostname port pathname search hash".split(" "),
   contents: value => [value.href, value.searchParams],
   text: value => value.toJSON(),
-  kind: "composite",
-  code: c.EXT_URL,
   prototypes: [EngineURL.prototype],
   isInstance: value => !isNotURL(value) && accepts(hrefOf, value),
   isBare: hasNoProperties,
-  pairs: false,
-  step: () => ".href",
-  fieldsToCreate: 1,
   owns: value => isPolyfill(EngineURL, value),
   fields: value => [isPolyfill(EngineURL, value) ? String(value.href) : hrefOf.call(value)],
   create([href], decoder) {
@@ -59,7 +55,6 @@ export const url: Composite<URL> & Builtin<URL> = {
     }
     return new (currentClass(EngineURL, "toJSON"))(href);
   },
-  fill: (_, fields) => fields.length === 1,
   refine(value, encoder) {
     if (isEngineURL(value)) encoder.stateOf(UrlLinks).add(value);
     return undefined;
