@@ -24,8 +24,6 @@ export interface CompiledScope {
   readonly first: unknown;
 }
 
-type Factory = (...args: unknown[]) => unknown;
-
 /** Placeholder superclass, used until the real one has been decoded. */
 const Parent = class {};
 
@@ -35,7 +33,7 @@ function Base(value: object): object {
 }
 
 const IDENTIFIER = /^[\p{ID_Start}$_][\p{ID_Continue}$\u200c\u200d]*$/u;
-const factories = new Map<string, Factory>();
+const factories = new Map<string, Function>();
 const MAX_CACHED_FACTORIES = 1000;
 
 /** Helpers that code rewritten by the loader plugin calls. */
@@ -65,12 +63,9 @@ export function isVariableName(name: string): boolean {
  */
 export function buildStandalone(text: string, strict: boolean): unknown {
   const body = `${strict ? '"use strict";' : ""}return (0, ${text}\n);`;
-  let factory = factories.get(body);
-  if (factory === undefined) {
-    factory = new Function(...Object.keys(injectedHelpers), PARENT_NAME, "$plasmidBase", body) as Factory;
-    if (factories.size >= MAX_CACHED_FACTORIES) factories.clear();
-    factories.set(body, factory);
-  }
+  if (factories.size >= MAX_CACHED_FACTORIES && !factories.has(body)) factories.clear();
+  const compile = () => new Function(...Object.keys(injectedHelpers), PARENT_NAME, "$plasmidBase", body);
+  const factory = factories.getOrInsertComputed(body, compile);
   return factory.call(undefined, ...Object.values(injectedHelpers), Parent, Base);
 }
 

@@ -34,13 +34,8 @@ function sourceOfText(fn: Function): Source {
 }
 
 export function cachedSource(key: string, textOf: () => string, sloppy: boolean): Source {
-  let source = sources.get(key);
-  if (source === undefined) {
-    source = analyse(textOf(), sloppy);
-    if (sources.size >= MAX_CACHED_SOURCES) sources.clear();
-    sources.set(key, source);
-  }
-  return source;
+  if (sources.size >= MAX_CACHED_SOURCES && !sources.has(key)) sources.clear();
+  return sources.getOrInsertComputed(key, () => analyse(textOf(), sloppy));
 }
 
 const callerOf = Object.getOwnPropertyDescriptor(Function.prototype, "caller")?.get;

@@ -33,23 +33,3 @@ export function encodeFixstr(text: string): number[] | null {
   const bytes = Buffer.from(text, "utf8");
   return bytes.length === text.length ? [FIXSTR | text.length, ...bytes] : null;
 }
-
-/** A cache of `memoized` is cleared when it reaches this size. */
-const MAX_MEMOIZED = 256;
-/** A key list is not cached if its JSON is longer than this, because keys can be as large as a message. */
-const MAX_MEMOIZED_LENGTH = 4096;
-
-/** Memoizes a function of a key list. */
-export function memoized<T, Context = void>(compute: (keys: readonly string[], context: Context) => T): typeof compute {
-  const cache = new Map<string, T>();
-  return (keys, context) => {
-    const name = JSON.stringify(keys);
-    if (name.length > MAX_MEMOIZED_LENGTH) return compute(keys, context);
-    const cached = cache.get(name);
-    if (cached !== undefined) return cached;
-    if (cache.size >= MAX_MEMOIZED) cache.clear();
-    const result = compute(keys, context);
-    cache.set(name, result);
-    return result;
-  };
-}

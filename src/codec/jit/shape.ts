@@ -2,7 +2,7 @@ import { hasNoExtraKeys, shallowSizeOf } from "../../runtime/values/object-size.
 import { BUILTIN, ordinarySize } from "../registry/builtin-objects.ts";
 import { areSparse, setProperty } from "../types/property.ts";
 import { REFERENCE_MARK } from "../wire/constants.ts";
-import { makeCode, memoized, quoteKeys } from "./code.ts";
+import { makeCode, quoteKeys } from "./code.ts";
 
 /** The values of one property across a list of records. */
 export type Column = unknown[];
@@ -23,6 +23,12 @@ const COMPILED_OBJECTS = 500;
 const BLOCK_ROWS = 128;
 /** Wide tables get code too, which needs only one short statement per key. */
 const MAX_COLUMNS = 256;
+/** The cache of shapes is cleared when it reaches this size. */
+const MAX_CACHED_SHAPES = 256;
+/** A key list is not cached if its JSON is longer than this, because keys can be as large as a message. */
+const MAX_CACHED_LENGTH = 4096;
+
+const shapes = new Map<string, Shape>();
 
 /** Converts between columns and objects that have the same keys in the same order. Generates code for hot shapes. */
 export class Shape {
@@ -31,7 +37,12 @@ export class Shape {
 
   private constructor(readonly keys: readonly string[]) {}
 
-  static readonly of = memoized(keys => new Shape(keys));
+  static of(keys: readonly string[]): Shape {
+    const name = JSON.stringify(keys);
+    if (name.length > MAX_CACHED_LENGTH) return new Shape(keys);
+    if (shapes.size >= MAX_CACHED_SHAPES && !shapes.has(name)) shapes.clear();
+    return shapes.getOrInsertComputed(name, () => new Shape(keys));
+  }
 
   /** Returns the plain objects of this shape, and appends the indexes of other values to `missed`. Runs no getters. */
   select(values: readonly unknown[], count: number, missed: number[]): object[] {
