@@ -2,12 +2,6 @@ import { UnsupportedValue } from "./classes/unsupported-reasons.ts";
 import { type CloneOptions, Cloner } from "./cloner.ts";
 import { BlobSource, bytesOfBlob } from "./types/blob.ts";
 
-interface Outcome {
-  readonly bytes: Uint8Array<ArrayBuffer> | null;
-  /** The read error, if `bytes` is null. */
-  readonly error?: unknown;
-}
-
 /** Options for the clone that preserves a value while its Blobs are read. */
 export interface BlobOptions extends CloneOptions {
   /** If true, the clone shares large buffers with the value instead of copying them. */
@@ -23,14 +17,14 @@ export class Blobs extends BlobSource {
   private originals: Blob[] = [];
   /** Maps each Blob in the clone to its original. */
   private readonly links = new Map<Blob, Blob>();
-  private readonly outcomes = new Map<Blob, Outcome>();
+  private readonly outcomes = new Map<Blob, PromiseSettledResult<Uint8Array<ArrayBuffer>>>();
 
   /** @throws UnsupportedValue if the Blob could not be read. */
   bytesOf(blob: Blob): Uint8Array<ArrayBuffer> {
     const outcome = this.outcomes.get(blob);
     if (outcome === undefined) return new Uint8Array(Uint32Array.of(this.originals.push(blob) - 1).buffer);
-    if (outcome.bytes !== null) return outcome.bytes;
-    throw new UnsupportedValue(`it can't be read: ${outcome.error}; leave it out`, { cause: outcome.error });
+    if (outcome.status === "fulfilled") return outcome.value;
+    throw new UnsupportedValue(`it can't be read: ${outcome.reason}; leave it out`, { cause: outcome.reason });
   }
 
   link(clone: Blob, placeholder: Uint8Array): void {
@@ -61,15 +55,8 @@ export class Blobs extends BlobSource {
   }
 
   private async read(): Promise<void> {
-    const reads = Array.from(this.links, async ([clone, blob]) => this.outcomes.set(clone, await bytesOrError(blob)));
-    await Promise.all(reads);
-  }
-}
-
-async function bytesOrError(blob: Blob): Promise<Outcome> {
-  try {
-    return { bytes: new Uint8Array(await bytesOfBlob(blob)) };
-  } catch (error) {
-    return { bytes: null, error };
+    const links = [...this.links];
+    const outcomes = await Promise.allSettled(links.map(async ([, blob]) => new Uint8Array(await bytesOfBlob(blob))));
+    for (const [i, [clone]] of links.entries()) this.outcomes.set(clone, outcomes[i]!);
   }
 }

@@ -2,6 +2,7 @@
 // checking it for one value, so a query indexes only the modules that can change its answer.
 
 import { isModuleNamespaceObject, isProxy } from "node:util/types";
+import { attempt } from "../../base/attempt.ts";
 import { currentExports } from "../../runtime/modules/loaded-modules.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isObject } from "../classes/intrinsics.ts";
@@ -114,17 +115,15 @@ function isOrdinary(module: LoadedModule): boolean {
   const known = ordinary.get(module);
   if (known !== undefined && (module.isInstalled || known === currentExports(module.key))) return true;
   const { state } = module;
-  if (state === undefined || !state.isComplete || mayHaveConstantOrAlias(state.exports)) return false;
+  if (state === undefined || !state.isComplete || (attempt(() => mayHaveConstantOrAlias(state.exports)) ?? true))
+    return false;
   ordinary.set(module, state.exports);
   return true;
 }
 
 function hasExport(exports: unknown, name: string, value: object): boolean {
-  try {
-    return exports === value || memberOf(exports, name) === value || memberOf(exports, "default") === value;
-  } catch {
-    return true;
-  }
+  const isExported = () => memberOf(exports, name) === value || memberOf(exports, "default") === value;
+  return exports === value || (attempt(isExported) ?? true);
 }
 
 /** Whether an object is neither plain nor an array. */
@@ -136,23 +135,19 @@ function isInstance(value: object): boolean {
 /** A quick test that is true at least whenever `addModule` would find a constant, or a function under another name. */
 function mayHaveConstantOrAlias(exports: unknown): boolean {
   const isNamespace = isModuleNamespaceObject(exports);
-  try {
-    for (const key of isNamespace ? Object.keys(exports as object) : keysOf(exports)) {
-      const value = isNamespace ? (exports as Record<string, unknown>)[key] : memberOf(exports, key);
-      if (!isObject(value) || value === exports) continue;
-      if (typeof value === "object" && (key === "default" || isInstance(value))) return true;
-      if (typeof value === "function" && key !== "default" && memberOf(value, "name") !== key) return true;
-      if (key === "default" && keysOf(value).some(inner => !FUNCTION_KEYS.has(inner))) return true;
-      if (isProxy(value) || Array.isArray(value)) continue;
-      for (const inner of Object.getOwnPropertyNames(value)) {
-        const member = isCapitalized(inner) ? memberOf(value, inner) : undefined;
-        if (typeof member === "object" && member !== null && isInstance(member)) return true;
-      }
+  for (const key of isNamespace ? Object.keys(exports as object) : keysOf(exports)) {
+    const value = isNamespace ? (exports as Record<string, unknown>)[key] : memberOf(exports, key);
+    if (!isObject(value) || value === exports) continue;
+    if (typeof value === "object" && (key === "default" || isInstance(value))) return true;
+    if (typeof value === "function" && key !== "default" && memberOf(value, "name") !== key) return true;
+    if (key === "default" && keysOf(value).some(inner => !FUNCTION_KEYS.has(inner))) return true;
+    if (isProxy(value) || Array.isArray(value)) continue;
+    for (const inner of Object.getOwnPropertyNames(value)) {
+      const member = isCapitalized(inner) ? memberOf(value, inner) : undefined;
+      if (typeof member === "object" && member !== null && isInstance(member)) return true;
     }
-    return false;
-  } catch {
-    return true;
   }
+  return false;
 }
 
 /** Returns false if an export is not initialized yet. */

@@ -1,4 +1,5 @@
 import * as types from "node:util/types";
+import { attempt } from "../../base/attempt.ts";
 import { engineClass, getterOf } from "../classes/intrinsics.ts";
 import { canGrow, lengthOfAnyBuffer, lengthOfBuffer, maxLengthOfBuffer } from "./buffer-fields.ts";
 
@@ -137,13 +138,7 @@ const keysOf = Uint8Array.prototype.keys as (this: ArrayBufferView) => unknown;
 
 /** Whether a view's buffer has shrunk below the view's range. */
 export function isOutOfBounds(view: ArrayBufferView): boolean {
-  try {
-    if (types.isDataView(view)) viewRange(view);
-    else keysOf.call(view);
-    return false;
-  } catch {
-    return true;
-  }
+  return attempt(() => (types.isDataView(view) ? viewRange(view) : keysOf.call(view))) === undefined;
 }
 
 /**

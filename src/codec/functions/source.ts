@@ -1,5 +1,5 @@
 import type { Expression, Function as FunctionNode, ObjectExpression, Property } from "acorn";
-
+import { attempt } from "../../base/attempt.ts";
 import { analyseClass, type ClassFindings, withSlots } from "./class-analysis.ts";
 import { applyEdits, type Edit } from "./edits.ts";
 import { freeNames, IMPORT_META, lengthOf, lexicalUses, type Range } from "./lexical.ts";
@@ -45,11 +45,7 @@ const callerOf = Object.getOwnPropertyDescriptor(Function.prototype, "caller")?.
  * are assumed to be strict unless their source parses only in sloppy mode.
  */
 function isSloppy(fn: Function): boolean {
-  try {
-    return callerOf?.call(fn) === null;
-  } catch {
-    return false;
-  }
+  return attempt(() => callerOf?.call(fn)) === null;
 }
 
 function analyse(text: string, sloppy: boolean): Source {

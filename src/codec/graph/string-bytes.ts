@@ -1,3 +1,4 @@
+import { attempt } from "../../base/attempt.ts";
 import { isSerialized, REDUCE } from "../classes/serializers.ts";
 import { utf8Length } from "../wire/text.ts";
 
@@ -9,12 +10,8 @@ const MAX_FIELDS = 1_000_000;
  * are written. Counts only strings in plain containers, which are always encoded.
  */
 export function stringsExceed(root: unknown, limit: number): boolean {
-  try {
-    return countStringBytes(root, limit) > limit;
-  } catch {
-    // A getter threw, or an object lacks its internal slots. The encoder will report that properly.
-    return false;
-  }
+  // If a getter throws, or an object lacks its internal slots, the encoder will report that properly.
+  return attempt(() => countStringBytes(root, limit) > limit) ?? false;
 }
 
 function countStringBytes(root: unknown, limit: number): number {
