@@ -50,8 +50,6 @@ export interface EncodeContext extends BackReferenceWriter, TypeOptions {
   stateOf<T extends MessageState>(type: new () => T): T;
   /** Encodes a value in a message of its own. Returns a function that decodes it, or null if it can't be encoded. */
   roundTrip(value: object): (() => unknown) | null;
-  /** Throws an EncodeError that explains why `value` can't be encoded, with its path. */
-  refuse(value: unknown, cause?: unknown): never;
 }
 
 /** An encoder that can write nested values. Each method returns the position after its output. */

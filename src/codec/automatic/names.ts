@@ -1,7 +1,7 @@
 import { warnOnce } from "../../base/warnings.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isClassLike, isObject } from "../classes/intrinsics.ts";
-import { adoptClass } from "../classes/names.ts";
+import { adoptedClasses } from "../classes/names.ts";
 import { ownConstructor } from "../classes/unsupported-reasons.ts";
 import { addConstant } from "./constants.ts";
 import { search } from "./load.ts";
@@ -131,7 +131,7 @@ export class AutomaticNames {
     this.#updateIndex();
     const others = search().functionsWith(prototype);
     const found = others.find(type => type !== ownConstructor(prototype) && this.nameOf(type) !== undefined);
-    if (found !== undefined) adoptClass(prototype, found);
+    if (found !== undefined) adoptedClasses.set(prototype, found);
     return found;
   }
 

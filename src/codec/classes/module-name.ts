@@ -40,23 +40,14 @@ export function isTiedToLoad(module: string | null): boolean {
 }
 
 /**
- * Resolves a specifier from a message against the working directory. Plasmid's specifiers resolve to the running copy.
- *
- * @throws if there is no such module
- */
-function resolveModule(specifier: string): string {
-  if (!OWN.test(specifier)) return resolveFrom(specifier, process.cwd());
-  return resolveFrom(specifier.replace(OWN, "plasmid-store"), import.meta.dir);
-}
-
-/**
- * Loads a module that a message names.
+ * Loads a module that a message names, from the working directory. Plasmid's specifiers resolve to the running copy.
  *
  * @throws if there is no such module
  */
 export function requireModule(specifier: string): unknown {
   const load = loaders.get(specifier);
   if (load !== undefined) return load();
+  const directory = isOwnModule(specifier) ? import.meta.dir : process.cwd();
   // bun-ignore TS100064: only the message knows the name, and callers report a module that is missing.
-  return require(resolveModule(specifier));
+  return require(resolveFrom(specifier.replace(OWN, "plasmid-store"), directory));
 }

@@ -16,8 +16,8 @@ const namesByValue = keptWhenHot("namesByValue", () => new Map<Callable, Name>()
 const ownNames = keptAcrossReloads("names", () => new WeakMap<Callable, Name>());
 /** Registered classes by prototype. Entries can go stale, because a function's prototype can be replaced. */
 const classes = keptWhenHot("classes", () => new WeakMap<object, Callable>());
-/** See `adoptClass`. */
-const exportedClasses = new WeakMap<object, Callable>();
+/** The exported classes of the prototypes that lack a `constructor`, or have one that is not exported. */
+export const adoptedClasses = new WeakMap<object, Callable>();
 /** Prototypes for which `registeredClass` found no class. */
 const misses = keptWhenHot("misses", () => ({ prototypes: new WeakSet<object>() }));
 
@@ -220,15 +220,6 @@ export function registeredClass(prototype: object): Callable | undefined {
   }
   misses.prototypes.add(prototype);
   return undefined;
-}
-
-/** Records the exported class of a prototype that lacks a `constructor`, or has one that is not exported. */
-export function adoptClass(prototype: object, type: Callable): void {
-  exportedClasses.set(prototype, type);
-}
-
-export function adoptedClass(prototype: object): Callable | undefined {
-  return exportedClasses.get(prototype);
 }
 
 /** Whether any registered class or function has the same `name` property. */

@@ -3,7 +3,7 @@ import { attempt } from "../../base/attempt.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
 import type { Callable } from "./callable.ts";
 import { engineClassName, isDirentClass } from "./engine-classes.ts";
-import { adoptedClass, hasNamesake, nameOf, registeredClass } from "./names.ts";
+import { adoptedClasses, hasNamesake, nameOf, registeredClass } from "./names.ts";
 
 /** The reason why a value can't be encoded. The encoder adds the path, and throws an EncodeError. */
 export class UnsupportedValue extends Error {}
@@ -158,7 +158,7 @@ export function constructorOf(value: object): Callable | undefined {
   const own = ctor?.prototype === prototype ? ctor : undefined;
   if (own !== known && own !== undefined) ownClasses.set(prototype, own);
   if (own !== undefined && nameOf(own) !== undefined) return own;
-  return registeredClass(prototype) ?? adoptedClass(prototype) ?? own;
+  return registeredClass(prototype) ?? adoptedClasses.get(prototype) ?? own;
 }
 
 /**

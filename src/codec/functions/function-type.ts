@@ -16,7 +16,7 @@ import { buildStandalone } from "./factory.ts";
 import { membersOf, parentOf, setMember } from "./members.ts";
 import { restoredSource } from "./restore-names.ts";
 import { Imported } from "./runtime.ts";
-import { StateComparison } from "./same-state.ts";
+import { isSameState } from "./same-state.ts";
 import { KIND, preparedText, sourceOf } from "./source.ts";
 import { isEncodedByName, refuseCode, unsupportedCode } from "./unsupported-code.ts";
 
@@ -105,9 +105,9 @@ function loadedClass(id: string, decoder: DecodeContext): Function | undefined {
 /** Makes the decoder start again with a copy, unless this process's own class has the state that the message has. */
 function checkState(own: Function, fields: readonly unknown[], decoder: DecodeContext): void {
   const sent = { members: fields.slice(HEAD), parent: fields[HEAD - 1], environment: fields[3] as Environment | null };
-  if (new StateComparison(false).isSame(sent, own, decoder)) return;
+  if (isSameState(sent, own, decoder, false)) return;
   // Counters differ in every process, which is no reason to make the class's methods throw.
-  if (needsOneCopy(own) && new StateComparison(true).isSame(sent, own, decoder)) return;
+  if (needsOneCopy(own) && isSameState(sent, own, decoder, true)) return;
   const { name } = own;
   warnOnce(
     "PLASMID_CLASS_COPY",

@@ -23,39 +23,29 @@ interface Sent {
   readonly environment: Environment | null;
 }
 
-type Lists = [sent: unknown[], own: unknown[]];
+/** Whether a class in a message has the state of this process's own. */
+export function isSameState(sent: Sent, own: Function, decoder: DecodeContext, skipsCounters: boolean): boolean {
+  const listFunctions = (copy: Callable, own: Callable) =>
+    isSameFunction(copy, own) ? statesOf(partsOf(copy), own, skipsCounters) : null;
+  const states = attempt(() => statesOf(sent, own, skipsCounters));
+  return !!states && attempt(() => decoder.isSame(...states, listFunctions)) === true;
+}
 
-/** One comparison of a class in a message with this process's own. */
-export class StateComparison {
-  readonly #skipsCounters: boolean;
-
-  constructor(skipsCounters: boolean) {
-    this.#skipsCounters = skipsCounters;
-  }
-
-  isSame(sent: Sent, own: Function, decoder: DecodeContext): boolean {
-    const listFunctions = (copy: Callable, own: Callable) =>
-      isSameFunction(copy, own) ? this.#statesOf(partsOf(copy), own) : null;
-    const states = attempt(() => this.#statesOf(sent, own));
-    return !!states && attempt(() => decoder.isSame(...states, listFunctions)) === true;
-  }
-
-  /** Returns the static fields, parent and captured variables of each, or null if they can't be compared. */
-  #statesOf(sent: Sent, own: Function): Lists | null {
-    const environment = captured(own);
-    const { free, text } = sourceOf(own);
-    const read = (from: Environment | null, name: string) => plainValue(followLinks(from!.find(name)!.read())[name]);
-    const names = free.filter(name => sent.environment?.find(name));
-    // A variable that only the sender captures may have any value here.
-    if (names.some(name => !environment?.find(name) && !isStateless(read(sent.environment, name)))) return null;
-    const isCounted = (key: unknown) => !(this.#skipsCounters && isCounter(key, text));
-    const listOf = (parts: Sent) => [
-      parts.parent,
-      ...dataOf(parts.members).filter((_, i, data) => isCounted(data[i - (i % 2)])),
-      ...names.filter(name => environment?.find(name)).map(name => read(parts.environment, name)),
-    ];
-    return [listOf(sent), listOf(partsOf(own))];
-  }
+/** Returns the static fields, parent and captured variables of each, or null if they can't be compared. */
+function statesOf(sent: Sent, own: Function, skipsCounters: boolean): [sent: unknown[], own: unknown[]] | null {
+  const environment = captured(own);
+  const { free, text } = sourceOf(own);
+  const read = (from: Environment | null, name: string) => plainValue(followLinks(from!.find(name)!.read())[name]);
+  const names = free.filter(name => sent.environment?.find(name));
+  // A variable that only the sender captures may have any value here.
+  if (names.some(name => !environment?.find(name) && !isStateless(read(sent.environment, name)))) return null;
+  const isCounted = (key: unknown) => !(skipsCounters && isCounter(key, text));
+  const listOf = (parts: Sent) => [
+    parts.parent,
+    ...dataOf(parts.members).filter((_, i, data) => isCounted(data[i - (i % 2)])),
+    ...names.filter(name => environment?.find(name)).map(name => read(parts.environment, name)),
+  ];
+  return [listOf(sent), listOf(partsOf(own))];
 }
 
 /** Whether a class increments a static field, as it does to count or number its instances. */

@@ -6,25 +6,20 @@ import { contentsOf, hiddenKeyOf, Walk } from "./walk.ts";
 
 type CopyError = (error: Error) => object;
 
-interface Dependencies {
-  /** The unsupported values. */
-  readonly bad: Set<unknown>;
-  /** Maps each value to the objects that can't be encoded without it. */
-  readonly dependents: Map<unknown, object[]>;
-  /** The non-enumerable properties, which their owners can do without. */
-  readonly hidden: { owner: object; key: unknown; value: unknown }[];
-}
-
 /**
  * Finds the non-enumerable properties and the errors of unregistered classes under `root` from which an unsupported
  * value is reachable. Returns null if there are none, or if a getter throws. Visits each object once.
  */
 export function findRepairs(encoder: EncodeContext, root: unknown, copyError: CopyError | null): Repairs | null {
-  return attempt(() => repairsOf(dependenciesOf(encoder, root), copyError)) ?? null;
+  return attempt(() => repairsOf(encoder, root, copyError)) ?? null;
 }
 
-function dependenciesOf(encoder: EncodeContext, root: unknown): Dependencies {
-  const found: Dependencies = { bad: new Set(), dependents: new Map(), hidden: [] };
+function repairsOf(encoder: EncodeContext, root: unknown, copyError: CopyError | null): Repairs | null {
+  const bad = new Set<unknown>();
+  // Maps each value to the objects that can't be encoded without it.
+  const dependents = new Map<unknown, object[]>();
+  // The non-enumerable properties, which their owners can do without.
+  const hidden: { owner: object; key: unknown; value: unknown }[] = [];
   const seen = new Set<unknown>();
   const walk = new Walk(root);
   do {
@@ -32,18 +27,14 @@ function dependenciesOf(encoder: EncodeContext, root: unknown): Dependencies {
     const parent = walk.parents.at(-1);
     if (parent !== undefined) {
       const key = hiddenKeyOf(parent);
-      if (key !== undefined) found.hidden.push({ owner: parent.object, key, value });
-      else found.dependents.getOrInsert(value, []).push(parent.object);
+      if (key !== undefined) hidden.push({ owner: parent.object, key, value });
+      else dependents.getOrInsert(value, []).push(parent.object);
     }
     if (seen.has(value)) continue;
     seen.add(value);
-    if (unsupportedReason(value, encoder) !== null) found.bad.add(value);
+    if (unsupportedReason(value, encoder) !== null) bad.add(value);
     else walk.enter(contentsOf(value, encoder));
   } while (walk.next());
-  return found;
-}
-
-function repairsOf({ bad, dependents, hidden }: Dependencies, copyError: CopyError | null): Repairs | null {
   const copies = new Map<object, object>();
   // The iterator also visits the owners that the loop adds.
   for (const value of bad) {

@@ -34,8 +34,8 @@ export function explainUnsupported(
   refused: unknown,
   cause?: unknown,
 ): EncodeError {
-  const found = findUnsupported(encoder, root);
-  const value = found === null ? refused : found.value;
+  const found = attempt(() => findUnsupported(encoder, root));
+  const value = found === undefined ? refused : found.value;
   const path = found?.path ?? "$";
   const reason =
     found?.reason ?? unsupportedReason(value, encoder) ?? "it changes while it is read; encode a copy of it";
@@ -43,7 +43,7 @@ export function explainUnsupported(
   const advice = found?.holder && attempt(() => holderAdvice(found.holder!, value, reason));
   const error = new EncodeError(`${describe(value)} can't be encoded: ${advice ?? reason}`, path, options);
   if (found?.isRepairable === true) repairableErrors.add(error);
-  if (found === null) removedValueErrors.add(error);
+  if (found === undefined) removedValueErrors.add(error);
   return error;
 }
 
@@ -68,8 +68,8 @@ export const removedValueErrors = new WeakSet<EncodeError>();
 
 /** Converts a TypeError caused by a revoked Proxy to an EncodeError. Returns null for any other cause. */
 export function explainRevoked(encoder: EncodeContext, root: unknown, cause: TypeError): EncodeError | null {
-  const found = findUnsupported(encoder, root);
-  return found !== null && isRevoked(found.value) ? explainUnsupported(encoder, root, found.value, cause) : null;
+  const found = attempt(() => findUnsupported(encoder, root));
+  return found !== undefined && isRevoked(found.value) ? explainUnsupported(encoder, root, found.value, cause) : null;
 }
 
 /** Explains why a value can't be encoded, or returns null. Doesn't check its children. */
@@ -140,14 +140,10 @@ const CYCLE = "its own arguments contain it; return them as the state of the red
 
 const CYCLE_IN_TREE = "it contains itself, which `identity: false` does not allow; remove that option, or the cycle";
 
-/** Searches `root` for the first unsupported value. Returns null if a getter throws or the value is gone. */
-function findUnsupported(encoder: EncodeContext, root: unknown): Found | null {
-  return attempt(() => search(encoder, root)) ?? null;
-}
-
 const LATE_BUFFER = "an earlier view has written its bytes without its class or properties; put it before its views";
 
-function search(encoder: EncodeContext, root: unknown): Found | null {
+/** Searches `root` for the first unsupported value. Returns undefined if it is gone, and throws if a getter does. */
+function findUnsupported(encoder: EncodeContext, root: unknown): Found | undefined {
   const seen = new Set<unknown>();
   const viewed = new Set<unknown>();
   const walk = new Walk(root);
@@ -166,7 +162,7 @@ function search(encoder: EncodeContext, root: unknown): Found | null {
     if (ArrayBuffer.isView(value)) viewed.add(value.buffer);
     walk.enter(contentsOf(value, encoder));
   } while (walk.next());
-  return null;
+  return undefined;
 }
 
 function foundAt(walk: Walk, encoder: EncodeContext, reason: string | null = null): Found {

@@ -483,8 +483,4 @@ export abstract class ValueWriter extends BackReferenceWriter implements RecordE
     else if (!this.usedRanges.withExtras.has(value) && !isBareBuffer(value)) this.refuse(value);
     super.needWholeBuffer(value);
   }
-
-  protected refuseCycle(): never {
-    return this.refuse(undefined);
-  }
 }

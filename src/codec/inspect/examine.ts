@@ -25,23 +25,9 @@ const MAX_SHOWN_PASSING = 10;
 /** Maximum failures reported. A million unsupported elements in a list are usually one mistake. */
 const MAX_FAILURES = 1000;
 
-/** Stands in for the value of a getter that threw. */
-class Thrown {
-  readonly #error: unknown;
-
-  constructor(error: unknown) {
-    this.#error = error;
-  }
-
-  get error(): unknown {
-    return this.#error;
-  }
-
-  /** Tests for a Thrown without `instanceof`, which throws on a revoked Proxy. */
-  static is(value: unknown): value is Thrown {
-    return isObject(value) && #error in value;
-  }
-}
+/** The errors of getters, each by the empty object that stands in for the getter's value. */
+const thrown = new WeakMap<object, unknown>();
+const isThrown = (value: unknown): value is object => thrown.has(value as object);
 
 /** Checks a whole value, continuing after failures. Visits each object once. */
 export function examine(root: unknown, rootName: string, encoder: Encoder): { tree: Examined; failures: FailTuple[] } {
@@ -59,7 +45,7 @@ export function examine(root: unknown, rootName: string, encoder: Encoder): { tr
     if (isObject(value)) seen.add(value);
     closeFrom(parents.length);
     const name = parents.length === 0 ? rootName : nameOf(stepOf(parents.at(-1)!));
-    const shown = Thrown.is(value) ? undefined : value;
+    const shown = isThrown(value) ? undefined : value;
     const { reason, contents } = check(value, encoder);
     const failure = reason === null ? null : failureAt(walk, name, shown, reason);
     if (failure !== null) failures.push(failure);
@@ -71,7 +57,7 @@ export function examine(root: unknown, rootName: string, encoder: Encoder): { tr
 }
 
 function check(value: unknown, encoder: Encoder): { reason: string | null; contents: Contents[] } {
-  if (Thrown.is(value)) return { reason: readingThrows(value.error), contents: [] };
+  if (isThrown(value)) return { reason: readingThrows(thrown.get(value)), contents: [] };
   let reason: string | null = null;
   let threw = false;
   try {
@@ -83,7 +69,7 @@ function check(value: unknown, encoder: Encoder): { reason: string | null; conte
   }
   const contents = isObject(value) ? childrenOfRejected(value, encoder, threw) : [];
   // If a getter threw, report the failure for that property only, not for the object too.
-  const blamed = contents.some(({ children }) => children.some(child => Thrown.is(child)));
+  const blamed = contents.some(({ children }) => children.some(isThrown));
   return { reason: blamed ? null : reason, contents };
 }
 
@@ -125,7 +111,9 @@ function callGetter(object: object, get: () => unknown): unknown {
   try {
     return get.call(object);
   } catch (error) {
-    return new Thrown(error);
+    const standIn = {};
+    thrown.set(standIn, error);
+    return standIn;
   }
 }
 

@@ -82,8 +82,7 @@ export const withExtras: Composite = {
   },
 
   guard(decoder: DecodeContext) {
-    if (!allowsExtras(peekCode(decoder)))
-      decoder.fail("extra properties are allowed only on objects that the message creates");
+    if (!allowsExtras(decoder)) decoder.fail("extra properties are allowed only on objects that the message creates");
   },
 
   create(fields) {
@@ -186,12 +185,7 @@ function define(object: object, key: unknown, value: unknown, flags: number): bo
   return Reflect.defineProperty(object, key, { value, writable: true, enumerable, configurable: true });
 }
 
-/** Peeks at the next item. Returns its extension code, -1 for a plain array, map, shaped object or bin, and NaN otherwise. */
-function peekCode(decoder: DecodeContext): number {
-  const { bytes, p, end } = decoder;
-  return p < end && isContainer(bytes[p]!) ? -1 : decoder.peekExtCode();
-}
-
+/** Whether a byte starts a plain array, a map, a shaped object or a bin. */
 function isContainer(lead: number): boolean {
   return (
     (lead >= c.FIXMAP && lead < c.FIXSTR) ||
@@ -205,8 +199,10 @@ function isContainer(lead: number): boolean {
 
 const SHARED_CODES: readonly number[] = [c.EXT_NAMED, c.EXT_OUT_OF_BAND, c.EXT_SHARED, c.EXT_REDUCED, c.EXT_SERIALIZED];
 
-/** Whether a message may add properties to a value of this type. False if the decoder may return an existing object. */
-function allowsExtras(code: number): boolean {
-  if (code === -1 || code === c.EXT_TIMESTAMP) return true;
+/** Whether a message may add properties to its next item. False if the decoder may return an existing object. */
+function allowsExtras(decoder: DecodeContext): boolean {
+  const { bytes, p, end } = decoder;
+  const code = decoder.peekExtCode();
+  if ((p < end && isContainer(bytes[p]!)) || code === c.EXT_TIMESTAMP) return true;
   return code >= c.FIRST_NUMBERED && code < c.EXT_FUNCTION && !SHARED_CODES.includes(code);
 }

@@ -217,11 +217,11 @@ export abstract class BackReferenceWriter extends ReusableOutput {
 
   /** @internal Rejects a back reference to an object that the decoder won't have created yet. */
   checkCreated(number: number): void {
-    if (this.uncreated.length > 0 && this.uncreated.includes(number)) this.refuseCycle();
+    if (this.uncreated.length > 0 && this.uncreated.includes(number)) this.refuse(undefined);
   }
 
-  /** Throws an EncodeError for an object that is needed to construct itself. */
-  protected abstract refuseCycle(): never;
+  /** @internal Throws an EncodeError that explains why `value` can't be encoded, with its path. */
+  abstract refuse(value: unknown, cause?: unknown): never;
 
   /** Writes a back reference to a repeated object. */
   protected writeRepeated(value: object, number: number, p: number): number {
