@@ -9,10 +9,11 @@ interface ViewConstructor {
   new (buffer: ArrayBuffer, byteOffset: number, length?: number): ArrayBufferView;
 }
 
-export const TYPED_ARRAYS: readonly ViewConstructor[] =
-  "Int8 Uint8 Uint8Clamped Int16 Uint16 Int32 Uint32 Float16 Float32 Float64 BigInt64 BigUint64"
-    .split(" ")
-    .map(element => engineClass<ViewConstructor>(`${element}Array`));
+const NAMES = "Int8 Uint8 Uint8Clamped Int16 Uint16 Int32 Uint32 Float16 Float32 Float64 BigInt64 BigUint64"
+  .split(" ")
+  .map(element => `${element}Array`);
+
+export const TYPED_ARRAYS: readonly ViewConstructor[] = NAMES.map(engineClass<ViewConstructor>);
 
 /** The view classes. A class's index is its "kind", which is part of the wire format, so only append. */
 const CONSTRUCTORS: readonly ViewConstructor[] = [...TYPED_ARRAYS, engineClass<ViewConstructor>("DataView")];
@@ -42,18 +43,7 @@ export function kindOfPrototype(prototype: object): number {
 
 /** For each kind of view, a type check that ignores the prototype. */
 const IS_KIND: readonly ((value: unknown) => boolean)[] = [
-  types.isInt8Array,
-  types.isUint8Array,
-  types.isUint8ClampedArray,
-  types.isInt16Array,
-  types.isUint16Array,
-  types.isInt32Array,
-  types.isUint32Array,
-  types.isFloat16Array,
-  types.isFloat32Array,
-  types.isFloat64Array,
-  types.isBigInt64Array,
-  types.isBigUint64Array,
+  ...NAMES.map(name => Reflect.get(types, `is${name}`)),
   types.isDataView,
   types.isUint8Array,
 ];

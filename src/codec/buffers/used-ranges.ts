@@ -12,10 +12,8 @@ const MIN_GAP = 1024;
 export class BufferRanges {
   /** Total size of the ranges. */
   readonly bytes: number;
-  private readonly starts: number[] = [];
-  private readonly ends: number[] = [];
-  /** Offset of each range in the concatenated copy. */
-  private readonly offsets: number[] = [];
+  /** `offset` is that of the range in the concatenated copy. */
+  readonly list: { readonly start: number; end: number; readonly offset: number }[] = [];
 
   /**
    * `views` holds the byte range of each view, in any order. With `isExact`, no other byte of the buffer is written: all
@@ -26,54 +24,38 @@ export class BufferRanges {
     private readonly views: readonly (readonly [start: number, end: number])[],
     private readonly isExact: boolean,
   ) {
-    const { starts, ends, offsets } = this;
     for (const [start, end] of views.toSorted((a, b) => a[0] - b[0])) {
       const from = start - (start % ALIGNMENT);
-      const last = ends.length - 1;
-      if (last >= 0 && from - ends[last]! < (isExact ? ALIGNMENT : MIN_GAP)) {
-        ends[last] = Math.max(ends[last]!, end);
+      const last = this.list.at(-1);
+      if (last === undefined) {
+        this.list.push({ start: from, end, offset: 0 });
+      } else if (from - last.end < (isExact ? ALIGNMENT : MIN_GAP)) {
+        last.end = Math.max(last.end, end);
       } else {
-        starts.push(from);
-        ends.push(end);
+        // Pad the range so that the next one starts aligned.
+        last.end = Math.ceil(last.end / ALIGNMENT) * ALIGNMENT;
+        this.list.push({ start: from, end, offset: last.offset + last.end - last.start });
       }
     }
-    let bytes = 0;
-    for (let i = 0; i < starts.length; i++) {
-      // Pad the range so that the next one starts aligned.
-      if (i + 1 < starts.length) ends[i] = Math.ceil(ends[i]! / ALIGNMENT) * ALIGNMENT;
-      offsets.push(bytes);
-      bytes += ends[i]! - starts[i]!;
-    }
-    this.bytes = bytes;
-  }
-
-  get start(): number {
-    return this.starts[0]!;
-  }
-
-  get end(): number {
-    return this.ends.at(-1)!;
-  }
-
-  get hasGaps(): boolean {
-    return this.starts.length > 1;
+    this.bytes = this.offsetOf(this.list.at(-1)!.end);
   }
 
   /** Translates an offset in the buffer to an offset in the concatenated copy. */
   offsetOf(start: number): number {
-    const range = partitionPoint(this.starts.length - 1, i => this.starts[i + 1]! > start);
-    return this.offsets[range]! + start - this.starts[range]!;
+    const { list } = this;
+    const range = list[partitionPoint(list.length - 1, i => list[i + 1]!.start > start)]!;
+    return range.offset + start - range.start;
   }
 
   pieces(): Uint8Array[] {
     if (this.isExact) return [this.copy()];
-    return this.starts.map((start, i) => new Uint8Array(this.buffer, start, this.ends[i]! - start));
+    return this.list.map(({ start, end }) => new Uint8Array(this.buffer, start, end - start));
   }
 
   /** Concatenates the ranges into a new buffer. */
   copy(): Uint8Array {
     const copy = new Uint8Array(this.bytes);
-    const ranges = this.isExact ? this.views : this.starts.map((start, i) => [start, this.ends[i]!] as const);
+    const ranges = this.isExact ? this.views : this.list.map(({ start, end }) => [start, end] as const);
     for (const [start, end] of ranges) copy.set(new Uint8Array(this.buffer, start, end - start), this.offsetOf(start));
     return copy;
   }
@@ -138,10 +120,10 @@ export class UsedRanges {
       if (extent.others.length === 0) continue;
       const isExact = isPool(buffer, lengthOfAnyBuffer(buffer));
       const ranges = new BufferRanges(buffer, [[extent.start, extent.end], ...extent.others], isExact);
-      extent.start = ranges.start;
-      extent.end = ranges.end;
+      extent.start = ranges.list[0]!.start;
+      extent.end = ranges.list.at(-1)!.end;
       const span = extent.end - extent.start;
-      if (isExact || (ranges.hasGaps && (span < threshold || 2 * ranges.bytes < span))) extent.ranges = ranges;
+      if (isExact || (ranges.list.length > 1 && (span < threshold || 2 * ranges.bytes < span))) extent.ranges = ranges;
     }
   }
 

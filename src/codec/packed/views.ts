@@ -32,7 +32,7 @@ export function writeViews(encoder: ValueEncoder, values: readonly unknown[], co
   const distinct = areDistinct(buffers, [views.map(view => view[0]), views.map(view => view[view.length >> 1])]);
   const remembered = encoder.identity ? views : [];
   if (distinct === false || !encoder.memo.addViews(remembered, prototype, buffers, distinct === true)) return -1;
-  for (let i = 0; i < count; i++) p = writeWholeView(encoder, kind, buffers[i]!, views[i]!.byteLength, p);
+  for (let i = 0; i < count; i++) p = writeWholeView(encoder, kind, buffers[i]!, 0, views[i]!.byteLength, p);
   return p;
 }
 

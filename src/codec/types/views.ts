@@ -147,9 +147,7 @@ export const loneView: Leaf<LoneView> = {
     if (isDetached(buffer)) encoder.refuse(value);
     // The decoder gives the view's buffer a back-reference number too. Add a dummy object so that the numbers match.
     encoder.memo.add({});
-    const own = new Uint8Array(buffer, byteOffset, byteLength);
-    if (!encoder.isOutOfBand(buffer, byteOffset, byteOffset + byteLength)) return writeInline(encoder, kind, own, p);
-    return writeOutOfBand(encoder, kind, own, p);
+    return writeWholeView(encoder, kind, buffer, byteOffset, byteLength, p);
   },
 };
 
@@ -167,16 +165,17 @@ export const gathered: Leaf<Gathered> = {
   },
 };
 
-/** Writes a view that covers its whole buffer. The view and the buffer must already have back-reference numbers. */
+/** Writes a view as if its bytes were a whole buffer. The view and the buffer must already have back-reference numbers. */
 export function writeWholeView(
   encoder: EncodeContext,
   kind: number,
   buffer: ArrayBuffer,
+  start: number,
   bytes: number,
   p: number,
 ): number {
-  const own = new Uint8Array(buffer, 0, bytes);
-  return encoder.isOutOfBand(buffer, 0, bytes)
+  const own = new Uint8Array(buffer, start, bytes);
+  return encoder.isOutOfBand(buffer, start, start + bytes)
     ? writeOutOfBand(encoder, kind, own, p)
     : writeInline(encoder, kind, own, p);
 }
@@ -336,12 +335,9 @@ function readInlineView(decoder: DecodeContext, size: number): ArrayBufferView {
   if (!Number.isInteger(length))
     decoder.fail(`${bytes} bytes is not a whole number of elements of ${viewName(kind)}`, start);
   decoder.p = start + size;
-  const short = shortView(kind, decoder.bytes, start + 1, length);
-  if (short !== null) {
-    decoder.trackView(short);
-    return short;
-  }
-  const result = makeView(kind, copyBuffer(decoder, start + 1, bytes), 0, length);
+  const result =
+    shortView(kind, decoder.bytes, start + 1, length) ??
+    makeView(kind, copyBuffer(decoder, start + 1, bytes), 0, length);
   decoder.trackView(result);
   return result;
 }
@@ -420,15 +416,12 @@ function copyBytes(decoder: DecodeContext, start: number, size: number): Uint8Ar
   const { bytes } = decoder;
   // Use `slice` only on a plain Uint8Array, because a Buffer's `slice` does not copy.
   if (Object.getPrototypeOf(bytes) === Uint8Array.prototype) return uint8Slice.call(bytes, start, start + size);
-  const short = shortView(KIND_UINT8, bytes, start, size);
-  if (short !== null) return short as Uint8Array<ArrayBuffer>;
-  return new Uint8Array(copyBuffer(decoder, start, size));
+  const short = shortView(KIND_UINT8, bytes, start, size) as Uint8Array<ArrayBuffer> | null;
+  return short ?? new Uint8Array(copyBuffer(decoder, start, size));
 }
 
 function copyBuffer(decoder: DecodeContext, start: number, size: number): ArrayBuffer {
   const { buffer, byteOffset } = decoder.bytes;
   if (isArrayBuffer(buffer)) return buffer.slice(byteOffset + start, byteOffset + start + size);
-  const copy = new Uint8Array(size);
-  copy.set(decoder.bytes.subarray(start, start + size));
-  return copy.buffer;
+  return new Uint8Array(decoder.bytes.subarray(start, start + size)).buffer;
 }
