@@ -318,7 +318,17 @@ export declare class FailTuple {
   readonly parent: unknown;
   /** Why it can't be encoded, and how to fix that. */
   readonly reason: string;
-  constructor(name: string, path: string, obj: unknown, parent: unknown, reason: string);
+  constructor(
+    /** The name of the property or captured variable, or the index. */
+    name: string,
+    /** The path in the value: `$.workers[3].lock`. */
+    path: string,
+    obj: unknown,
+    /** The object that contains it; undefined for the value itself. */
+    parent: unknown,
+    /** Why it can't be encoded, and how to fix that. */
+    reason: string,
+  );
   toString(): string;
 }
 

@@ -7,9 +7,7 @@ import { inSource, type Parsed } from "./parser.ts";
 export const PARENT_NAME = "$plasmidParent";
 
 /** A computed key that is a captured variable. It is replaced by the variable's value in the encoded source. */
-interface ComputedKey {
-  readonly start: number;
-  readonly end: number;
+interface ComputedKey extends Range {
   readonly name: string;
 }
 

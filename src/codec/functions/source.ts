@@ -1,8 +1,8 @@
 import type { Expression, Function as FunctionNode, ObjectExpression, Property } from "acorn";
 import { attempt } from "../../base/attempt.ts";
 import { analyseClass, type ClassFindings, withSlots } from "./class-analysis.ts";
-import { applyEdits, type Edit } from "./edits.ts";
-import { freeNames, IMPORT_META, lengthOf, lexicalUses, type Range } from "./lexical.ts";
+import { applyEdits } from "./edits.ts";
+import { freeNames, IMPORT_META, lengthOf, lexicalUses } from "./lexical.ts";
 import { inSource, type Parsed, parseFunction } from "./parser.ts";
 
 /** The syntactic form of a function's source, which determines how to evaluate it. Part of the wire format. */
@@ -116,13 +116,9 @@ function analyseMethod(base: Source, object: ObjectExpression, parsed: Parsed): 
   const fn = property.value as FunctionNode;
   const uses = lexicalUses(fn);
   const kind = property.kind === "get" ? KIND.getter : property.kind === "set" ? KIND.setter : KIND.method;
-  const edits: Edit[] = [];
-  const skipped: Range[] = [];
-  if (property.computed) {
-    // Replace the computed key with a dummy. The decoder restores the method's name from its `name` property.
-    edits.push({ ...inSource(property.key), text: '"computed"' });
-    skipped.push(property.key);
-  }
+  const skipped = property.computed ? [property.key] : [];
+  // Replace the computed key with a dummy. The decoder restores the method's name from its `name` property.
+  const edits = skipped.map(key => ({ ...inSource(key), text: '"computed"' }));
   const problem = uses.importMeta ? IMPORT_META : uses.super ? SUPER : null;
   const name = property.computed ? null : methodName(property.key as Expression, kind);
   const free = freeNames(parsed, skipped);

@@ -1,24 +1,18 @@
-import type { ValueDecoder } from "../context.ts";
 import type { Composite } from "../extension.ts";
 import { packedReaders } from "../packed/containers.ts";
 import { compositeOf } from "../registry/by-code.ts";
-import type { ReadShape, ReadShapes } from "../shapes/read-shapes.ts";
+import type { ReadShape } from "../shapes/read-shapes.ts";
 import { setProperty } from "../types/property.ts";
 import * as c from "../wire/constants.ts";
+import type { CompositeReader } from "./composite-reader.ts";
 
 /** The non-recursive methods of `Decoder`, which the iterative reader calls. */
-interface IterativeDecoder extends ValueDecoder {
+interface IterativeDecoder extends CompositeReader {
   readonly maxDepth: number;
-  readonly shapes: ReadShapes | null;
   shapeInSlot(lead: number): ReadShape | null;
   readShape(): ReadShape;
-  defineShape(type: Composite, fields: readonly unknown[]): void;
-  checkField(type: Composite): void;
   skipHole(): boolean;
-  reserveFor(type: Composite): number;
-  readFieldCount(type: Composite): number;
-  create(type: Composite, fields: readonly unknown[], slot: number, at: number): object;
-  fill(type: Composite, object: object, fields: readonly unknown[], at: number): object;
+  failDepth(): never;
 }
 
 interface Frame {

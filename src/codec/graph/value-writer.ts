@@ -3,6 +3,7 @@ import { sizeIn, summaryOf } from "../../runtime/values/object-size.ts";
 import type { AutomaticNames } from "../automatic/names.ts";
 import { isAnyBuffer, isArrayBuffer } from "../buffers/buffer-fields.ts";
 import type { Callable } from "../classes/callable.ts";
+import { isObject } from "../classes/intrinsics.ts";
 import { prototypeReason, UnsupportedValue } from "../classes/unsupported-reasons.ts";
 import type { MessageState, Repairs } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
@@ -237,15 +238,9 @@ export abstract class ValueWriter extends BackReferenceWriter implements RecordE
 
   /** Writes a childless value or a back reference. Returns -1 for a new container, after adding it to `memo`. */
   writeShallow(value: unknown, p: number): number {
-    if (typeof value === "function") {
-      if (!this.identity) return this.writeFunction(value as Callable, p, c.MAX_RECURSION);
-      const number = this.memo.add(value);
-      if (number >= 0) return this.writeBackReference(number, p);
-      const type = this.typeOf(value, null) as Leaf | Composite;
-      return type.kind === "leaf" ? this.writeLeaf(type, value, p) : -1;
-    }
-    if (typeof value !== "object" || value === null) return this.write(value, p, 0);
-    if (!Array.isArray(value) && isReference(value)) return this.writeReference(value, p);
+    if (!isObject(value)) return this.write(value, p, 0);
+    if (typeof value === "function" && !this.identity) return this.writeFunction(value as Callable, p, c.MAX_RECURSION);
+    if (typeof value === "object" && !Array.isArray(value) && isReference(value)) return this.writeReference(value, p);
     const number = this.identity ? this.memo.add(value) : this.addInTree(value);
     if (number >= 0) return this.writeRepeated(value, number, p);
     const type = this.typeIn(value);

@@ -10,23 +10,17 @@ import { attempt } from "../../base/attempt.ts";
  * ```
  */
 export class FailTuple {
-  /** The name of the property or captured variable, or the index. */
-  readonly name: string;
-  /** The path in the value: `$.workers[3].lock`. */
-  readonly path: string;
-  readonly obj: unknown;
-  /** The object that contains it; undefined for the value itself. */
-  readonly parent: unknown;
-  /** Why it can't be encoded, and how to fix that. */
-  readonly reason: string;
-
-  constructor(name: string, path: string, obj: unknown, parent: unknown, reason: string) {
-    this.name = name;
-    this.path = path;
-    this.obj = obj;
-    this.parent = parent;
-    this.reason = reason;
-  }
+  constructor(
+    /** The name of the property or captured variable, or the index. */
+    readonly name: string,
+    /** The path in the value: `$.workers[3].lock`. */
+    readonly path: string,
+    readonly obj: unknown,
+    /** The object that contains it; undefined for the value itself. */
+    readonly parent: unknown,
+    /** Why it can't be encoded, and how to fix that. */
+    readonly reason: string,
+  ) {}
 
   toString(): string {
     return `FailTuple(${this.name} [path=${this.path}, obj=${show(this.obj)}, parent=${show(this.parent)}])`;

@@ -35,23 +35,19 @@ export const hasPrivateState: (type: Callable) => boolean = inheritedTest(
   type => (require("../functions/source.ts") as typeof import("../functions/source.ts")).sourceOf(type).hasPrivateState,
 );
 
+const privateMembers = (): typeof import("../functions/private-members.ts") =>
+  require("../functions/private-members.ts");
+
 /** Whether a class has #private methods, or private members that a compiler has rewritten. */
 export const hasPrivateMembers: (type: Callable) => boolean = inheritedTest(
   /#[\p{ID_Start}$_]|(?<!\.(?:assign|apply|bind|call|captureStackTrace))\(_?this\d*,\s*[\w$]+[,)]|\.(?:add|set)\(_?this/u,
-  type =>
-    (
-      require("../functions/private-members.ts") as typeof import("../functions/private-members.ts")
-    ).declaresPrivateMembers(type),
+  type => privateMembers().declaresPrivateMembers(type),
 );
 
 /** Whether a class's methods read a WeakMap by `this`, even if its constructor puts nothing there. */
 export function looksItselfUp(type: Callable): boolean {
   return methodsOf(type.prototype).some(
-    method =>
-      Function.prototype.toString.call(method).includes(".get(this)") &&
-      (require("../functions/private-members.ts") as typeof import("../functions/private-members.ts")).readsState(
-        method,
-      ),
+    method => Function.prototype.toString.call(method).includes(".get(this)") && privateMembers().readsState(method),
   );
 }
 

@@ -6,12 +6,8 @@ import * as c from "../wire/constants.ts";
 const PRIMITIVES = ["number", "string", "boolean", "bigint", "symbol"];
 
 // The globals may have been replaced, but a boxed primitive always has the built-in prototype.
-const prototypeOf = (primitive: unknown) => Object.getPrototypeOf(primitive) as object;
-const NUMBER = prototypeOf(0);
-const STRING = prototypeOf("");
-const BOOLEAN = prototypeOf(false);
-const BIGINT = prototypeOf(0n);
-const SYMBOL = prototypeOf(Symbol.iterator);
+const PROTOTYPES = [0, "", false, 0n, Symbol.iterator].map(Object.getPrototypeOf);
+const [NUMBER, STRING, BOOLEAN, BIGINT, SYMBOL] = PROTOTYPES;
 
 /** A boxed primitive, such as `Object(5)`. */
 export const boxed: Composite & Builtin = {
@@ -20,7 +16,7 @@ export const boxed: Composite & Builtin = {
   mutators: [],
   contents: value => [unboxed(value)],
   text: () => null,
-  prototypes: [NUMBER, STRING, BOOLEAN, BIGINT, SYMBOL],
+  prototypes: PROTOTYPES,
   isInstance: types.isBoxedPrimitive,
 
   owns(value, key) {

@@ -1,5 +1,7 @@
+import { isIntegerIn } from "../../base/arguments.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
+import { isIndex } from "./property.ts";
 
 /**
  * Arrays up to this length are always written densely, holes included. JavaScriptCore allocates all their slots, so
@@ -46,16 +48,15 @@ export const sparseArray: Composite<unknown[]> = {
   fields(value) {
     const fields: unknown[] = [null, value.length];
     for (const key of Object.keys(value)) {
-      const index = Number(key);
       // Stop at the first named property. Indexes are listed first, and named properties are not written here.
-      if (!isIndex(index) || String(index) !== key) break;
-      fields.push(index, value[index]);
+      if (!isIndex(key)) break;
+      fields.push(Number(key), value[Number(key)]);
     }
     return fields;
   },
 
   create([mark, length]) {
-    if (mark !== null || !(length === MAX_LENGTH || isIndex(length)) || length <= DENSE_LENGTH) return null;
+    if (mark !== null || typeof length !== "number" || !isIntegerIn(length, DENSE_LENGTH + 1, MAX_LENGTH)) return null;
     const array: unknown[] = [];
     // Setting `length` would make V8 allocate up to 256 MiB of empty slots.
     array[length - 1] = undefined;
@@ -66,14 +67,10 @@ export const sparseArray: Composite<unknown[]> = {
   fill(object, fields) {
     const length = object.length;
     for (let i = 2; i < fields.length; i += 2) {
-      const index = fields[i];
-      if (!isIndex(index) || index >= length) return false;
+      const index = fields[i] as number;
+      if (!isIntegerIn(index, 0, length - 1)) return false;
       object[index] = fields[i + 1];
     }
     return true;
   },
 };
-
-function isIndex(value: unknown): value is number {
-  return typeof value === "number" && Number.isInteger(value) && value >= 0 && value < MAX_LENGTH;
-}
