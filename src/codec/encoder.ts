@@ -305,7 +305,7 @@ export class Encoder extends ValueWriter {
     this.openTables();
     try {
       let end = this.writeRoot(value);
-      if (this.states !== null && this.needsSecondPass()) {
+      if (this.states?.values().some(state => state.needsSecondPass)) {
         this.forgetObjects();
         this.openTables();
         this.ownChunks.clear();

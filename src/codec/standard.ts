@@ -140,7 +140,9 @@ export class StandardWriter {
 
   private writeMembers(object: object, p: number): number {
     this.refuseSymbols(object);
-    if (Object.hasOwn(object, "toJSON")) this.refuseHiddenJson(object);
+    // The copy's JSON would show what the method hides.
+    if (Object.hasOwn(object, "toJSON") && typeof Reflect.get(object, "toJSON") === "function")
+      this.refuse("an object with its own toJSON method", "encode the result of that");
     const children = membersOf(object as Record<string, unknown>);
     this.open(object, children, children.length, memberStep);
     return this.output.writeMapHeader(children.length / 2, p);
@@ -164,12 +166,6 @@ export class StandardWriter {
       if (!Object.prototype.propertyIsEnumerable.call(object, key)) continue;
       this.refuse("an object with a symbol key", "use a string key");
     }
-  }
-
-  /** The copy's JSON would show what the method hides. */
-  private refuseHiddenJson(object: object): void {
-    if (typeof Reflect.get(object, "toJSON") === "function")
-      this.refuse("an object with its own toJSON method", "encode the result of that");
   }
 
   private open(value: object, children: readonly unknown[], count: number, step: Step): void {

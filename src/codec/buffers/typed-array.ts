@@ -139,20 +139,16 @@ export function tracksLength(view: ArrayBufferView): boolean {
   const { buffer, byteOffset, byteLength } = viewRange(view);
   const elementBytes = ELEMENT_BYTES[viewKind(view)]!;
   if (!canGrow(buffer) || byteOffset + byteLength + elementBytes <= lengthOfAnyBuffer(buffer)) return false;
-  return types.isArrayBuffer(buffer) ? copyTracksLength(view, elementBytes) : true;
-}
-
-function copyTracksLength(view: ArrayBufferView, elementBytes: number): boolean {
-  const { byteOffset, byteLength } = viewRange(view);
+  if (!types.isArrayBuffer(buffer)) return true;
   const copy = structuredClone(view);
-  const buffer = viewRange(copy).buffer as ArrayBuffer;
-  const longer = lengthOfBuffer(buffer) + elementBytes;
-  if (longer <= maxLengthOfBuffer(buffer)) {
-    buffer.resize(longer);
+  const copied = viewRange(copy).buffer as ArrayBuffer;
+  const longer = lengthOfBuffer(copied) + elementBytes;
+  if (longer <= maxLengthOfBuffer(copied)) {
+    copied.resize(longer);
     return viewRange(copy).byteLength > byteLength;
   }
   // The copy can't grow, so shrink it to the view's start. Only a length-tracking view stays in bounds.
-  buffer.resize(byteOffset);
+  copied.resize(byteOffset);
   return !isOutOfBounds(copy) && byteLength > 0;
 }
 

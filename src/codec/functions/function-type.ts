@@ -27,7 +27,6 @@ const STATE_UNIT = 128;
 
 /** An encoded function is an array: this many fixed fields, then the function's properties. */
 const HEAD = 6;
-const HEAD_STEPS = ["", "", "", "", "", ".(parent)"];
 
 /** Functions that `create` has built but `fill` has not yet populated. */
 const unfilled = new WeakSet<object>();
@@ -39,7 +38,7 @@ export const functionType: Composite<Function> = {
   prototypes: [],
   pairs: false,
   step(index, key) {
-    if (index < HEAD) return HEAD_STEPS[index]!;
+    if (index < HEAD) return index === HEAD - 1 ? ".(parent)" : "";
     return (index - HEAD) % 3 === 2 ? memberStep(1, key) : "";
   },
   fieldsToCreate: 4,

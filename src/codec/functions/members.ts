@@ -102,9 +102,7 @@ const isWritable = (key: PropertyKey, was?: boolean): boolean => was === true ||
 
 /** Whether a method or accessor is defined in the class's own source, and so needs no separate encoding. */
 function isInSource(value: unknown, source: Source): boolean {
-  if (typeof value !== "function") return false;
-  const text = Function.prototype.toString.call(value);
-  return source.methods.includes(text);
+  return typeof value === "function" && source.methods.includes(Function.prototype.toString.call(value));
 }
 
 /** Whether `name` or `length` is unchanged from what evaluating the source produces. */

@@ -79,11 +79,6 @@ export abstract class ValueWriter extends BackReferenceWriter implements RecordE
     return this.states.getOrInsertComputed(type, type => new type()) as T;
   }
 
-  protected needsSecondPass(): boolean {
-    for (const state of this.states?.values() ?? []) if (state.needsSecondPass) return true;
-    return false;
-  }
-
   /** Writes any value at byte offset `p`, and returns the offset after it. `depth` is the recursion depth. */
   write(value: unknown, p: number, depth: number): number {
     switch (typeof value) {

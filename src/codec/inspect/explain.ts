@@ -89,20 +89,16 @@ export function explain(value: unknown, options: ExplainOptions = {}): Explanati
   const parts: ExplainedPart[] = [];
   const lines = [`${grouped(message.length)} bytes in the message, ${grouped(shared)} out of band`];
   const collect = (node: TreeNode, path: string, name: string, indent: string): void => {
-    const inner = wrappedChild(node);
-    // A view of a shared buffer is reported as shared.
-    const how = inner?.how === "shared" ? "shared" : node.how;
+    const [first] = node.parts;
+    // A view only wraps its buffer, so that of a shared buffer is reported as shared.
+    const wrapsShared = node.parts.length === 1 && node.hidden === 0 && first!.step === "" && first!.how === "shared";
+    const how = wrapsShared ? "shared" : node.how;
     parts.push({ path, type: node.type, how, bytes: node.bytes, shared: node.shared });
     lines.push(`${indent}${name} ${nodeText({ ...node, how })}`);
-    if (inner?.how === "shared") return;
+    if (wrapsShared) return;
     for (const child of node.parts) collect(child, path + child.step, child.step || "·", `${indent}  `);
     if (node.hidden > 0) lines.push(`${indent}  … ${grouped(node.hidden)} more`);
   };
   collect(root, "$", "$", "");
   return new Explanation(message.length, shared, parts, lines);
-}
-
-/** Returns a node's only child if the node merely wraps it, as a view wraps its buffer. */
-function wrappedChild({ parts, hidden }: TreeNode): TreeNode | null {
-  return parts.length === 1 && hidden === 0 && parts[0]!.step === "" ? parts[0]! : null;
 }

@@ -1,16 +1,13 @@
-import { type How, readItem } from "../scan/item.ts";
+import { type Item, readItem } from "../scan/item.ts";
 import { Scanner, stepOf } from "../scan/scanner.ts";
 import * as c from "../wire/constants.ts";
 import { DecodeError, withPath } from "../wire/errors.ts";
 import { formatPath } from "../wire/path.ts";
 
 /** A node in a message's tree. */
-export interface TreeNode {
+export interface TreeNode extends Pick<Item, "type" | "preview" | "how"> {
   /** Path segment from its parent: `.name`, `[3]`. */
   readonly step: string;
-  readonly type: string;
-  readonly preview: string | null;
-  readonly how: How;
   /** Bytes in the message, including children. */
   bytes: number;
   /** Bytes out of band, including children; NaN if the buffers were not provided. */

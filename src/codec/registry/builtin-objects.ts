@@ -105,12 +105,6 @@ function builtinTypeOf(object: object, keys: readonly (string | symbol)[]): Type
   return typeOfSize(object, shallowSizeOf(object) - keys.length + indexCount(keys));
 }
 
-/** Returns the object's native class if it has state that can't be encoded, or null. `keys` must not be empty. */
-function unknownNativeClassOf(object: object, keys: readonly (string | symbol)[]): string | null {
-  const names = keys.length - indexCount(keys);
-  return hasNoNativeState(object, keys, shallowSizeOf(object), names) ? null : nativeClassOf(object);
-}
-
 /** Returns an object's built-in type, if any. `size` is its size estimate minus 1 per non-index property. */
 function typeOfSize(object: object, size: number): Type | undefined {
   if (ArrayBuffer.isView(object)) return view;
@@ -141,7 +135,8 @@ export function lostPrototypeReason(value: object): string | null {
     return `it is a ${name} that lost its prototype; restore it with Object.setPrototypeOf(value, ${name}.prototype), or copy its data`;
   }
   if (keys.length > 0) {
-    const name = unknownNativeClassOf(value, keys);
+    if (hasNoNativeState(value, keys, shallowSizeOf(value), keys.length - indexCount(keys))) return null;
+    const name = nativeClassOf(value);
     return (
       name && `it lost its prototype, and holds the native state of class ${name}; copy its properties: { ...value }`
     );

@@ -307,8 +307,7 @@ function kindOfOtherContext(prototype: object): string | undefined {
 }
 
 function isHidden(value: object, key: string): boolean {
-  const descriptor = Object.getOwnPropertyDescriptor(value, key);
-  return descriptor !== undefined && descriptor.enumerable === false;
+  return Object.getOwnPropertyDescriptor(value, key)?.enumerable === false;
 }
 
 function hide(object: object, key: string, value: unknown): void {

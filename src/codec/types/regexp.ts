@@ -10,11 +10,7 @@ const MAX_FREE_NAMES = 50;
 /** Estimated compile time per pair of named groups, since JavaScriptCore compares every name with every other. */
 const MS_PER_PAIR = 80e-6;
 
-function countOf(text: string, needle: string): number {
-  let count = 0;
-  for (let at = text.indexOf(needle); at >= 0; at = text.indexOf(needle, at + needle.length)) count++;
-  return count;
-}
+const countOf = (text: string, needle: string): number => text.split(needle).length - 1;
 
 const allFlags = getterOf<RegExp, string>(prototype, "flags");
 

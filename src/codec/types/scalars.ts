@@ -10,10 +10,6 @@ import { TOO_LONG } from "../wire/text.ts";
 const MIN_INT64 = -(2n ** 63n);
 const MAX_INT64 = 2n ** 63n - 1n;
 
-function fitsInt64(value: bigint): boolean {
-  return value >= MIN_INT64 && value <= MAX_INT64;
-}
-
 /** Returns the shortest encoding. Runs in linear time, because converting to hex needs no division. */
 function bigIntToBytes(value: bigint): Uint8Array {
   const magnitude = value < 0n ? -value - 1n : value;
@@ -39,7 +35,7 @@ export function bigIntFromBytes(bytes: Uint8Array): bigint {
 
 /** Writes a BigInt, always as an extension, because a MessagePack integer would decode as a number. */
 export function writeBigInt(output: Output, value: bigint, p: number): number {
-  if (fitsInt64(value)) {
+  if (value >= MIN_INT64 && value <= MAX_INT64) {
     const q = output.writeExtHeader(c.EXT_BIGINT, 8, p);
     output.ensure(q, 8);
     output.view.setBigInt64(q, value);

@@ -104,7 +104,7 @@ export const view: Leaf<ArrayBufferView> & Builtin<ArrayBufferView> = {
   ]),
 
   unsupportedReason(value, encoder) {
-    return bufferReason(viewRange(value).buffer, encoder) ?? viewReason(value);
+    return bufferReason(viewRange(value).buffer, encoder) ?? (isOutOfBounds(value) ? SHRUNK : null);
   },
 
   write(encoder: EncodeContext, value: ArrayBufferView, p: number): number {
@@ -216,6 +216,7 @@ export function isBareBuffer(value: ArrayBuffer): boolean {
   return (isOwn || isEngineClass(prototype?.constructor, "ArrayBuffer")) && hasNoProperties(value);
 }
 
+const SHRUNK = "its buffer has shrunk below it; resize it, or leave the view out";
 const SHARED_MEMORY =
   "it is shared memory, but a reader would get a copy, so neither side would see the other's writes; pass a copy (.slice()) if the reader only reads it, or use a Counter of plasmid-store/sync; only encode() and decode() keep it shared, with the same `shared` list";
 
@@ -226,10 +227,6 @@ function bufferReason(buffer: ArrayBufferLike, encoder: EncodeContext): string |
   return isDetached(buffer)
     ? "its buffer is detached: transferred, or released by the store; encode it before that"
     : null;
-}
-
-function viewReason(value: ArrayBufferView): string | null {
-  return isOutOfBounds(value) ? "its buffer has shrunk below it; resize it, or leave the view out" : null;
 }
 
 /** Writes a resizable buffer, always inline: its maximum length, then its bytes. */

@@ -84,15 +84,13 @@ export function withCallerStack(thrown: unknown): unknown {
  * are returned unchanged.
  */
 export function withPath(error: unknown, from: string, to: string): unknown {
-  const isEncode = error instanceof EncodeError;
-  if (!(isEncode || error instanceof DecodeError) || !error.path.startsWith(from)) return error;
+  if (!(error instanceof EncodeError || error instanceof DecodeError) || !error.path.startsWith(from)) return error;
   const { path, cause } = error;
   const reason = reasons.get(error) ?? error.message;
   const moved = to + path.slice(from.length);
   const options = cause === undefined ? undefined : { cause };
-  if (isEncode) return withCallerStack(new EncodeError(reason, moved, options));
-  const { offset } = error as DecodeError;
-  return withCallerStack(new DecodeError(reason, offset, moved, options));
+  if (error instanceof EncodeError) return withCallerStack(new EncodeError(reason, moved, options));
+  return withCallerStack(new DecodeError(reason, error.offset, moved, options));
 }
 
 /** Marks an error stored in place of a value, such as a task's failure. The decoder rethrows it without wrapping it. */
