@@ -2,7 +2,7 @@
 
 import { isModuleNamespaceObject, isProxy } from "node:util/types";
 import { attempt } from "../../base/attempt.ts";
-import { isObject } from "../classes/intrinsics.ts";
+import { findInChain, isObject } from "../classes/intrinsics.ts";
 import { REDUCE } from "../classes/serializers.ts";
 
 /** An export has a path of up to three keys, such as `Point`, `geometry.Point` or `default.Money.compare`. */
@@ -75,9 +75,8 @@ const builders = new WeakSet<object>();
 
 /** Empty if the value is not a class with a reducer. */
 function reducerSourceOf(type: unknown): string {
-  let at = typeof type === "function" ? memberOf(type, "prototype") : undefined;
-  while (isObject(at) && !Object.hasOwn(at, REDUCE)) at = Object.getPrototypeOf(at);
-  const reducer: unknown = isObject(at) && Object.getOwnPropertyDescriptor(at, REDUCE)!.value;
+  const prototype = typeof type === "function" ? memberOf(type, "prototype") : undefined;
+  const reducer: unknown = findInChain(prototype, at => Object.getOwnPropertyDescriptor(at, REDUCE))?.value;
   return typeof reducer === "function" ? Function.prototype.toString.call(reducer) : "";
 }
 

@@ -35,11 +35,18 @@ export function globalClass(name: string): unknown {
   return (globalThis as unknown as Record<string, unknown>)[name];
 }
 
+/** Returns the first result of `find` for an object and its prototypes that is not undefined. */
+export function findInChain<T>(start: unknown, find: (at: object) => T | undefined): T | undefined {
+  for (let at = start; isObject(at); at = Object.getPrototypeOf(at)) {
+    const found = find(at);
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
 /** Finds a getter along the prototype chain, since a class that replaces a global only inherits it. */
 export function getterOf<This extends object, Value>(prototype: object, key: PropertyKey): (this: This) => Value {
-  let at: object | null = prototype;
-  while (at !== null && !Object.hasOwn(at, key)) at = Object.getPrototypeOf(at) as object | null;
-  return Object.getOwnPropertyDescriptor(at ?? prototype, key)?.get as (this: This) => Value;
+  return findInChain(prototype, at => Object.getOwnPropertyDescriptor(at, key))?.get as (this: This) => Value;
 }
 
 /** Runs `work` with stack traces disabled, because capturing one dominates the cost of an error. */

@@ -1,5 +1,5 @@
 import { isHeadersLazy } from "../../runtime/values/native-class.ts";
-import { globalClass, isEngineClass } from "../classes/intrinsics.ts";
+import { findInChain, globalClass, isEngineClass } from "../classes/intrinsics.ts";
 import { OpaqueValue } from "../classes/opaque.ts";
 import { effectivePrototypeOf, isObjectPrototype, ownConstructor } from "../classes/unsupported-reasons.ts";
 import type { Builtin, Composite, Leaf } from "../extension.ts";
@@ -110,8 +110,5 @@ export function textFormOf(value: object): string | undefined {
 /** Returns the nearest prototype in the chain that is Array's or has an extension type, or null. */
 export function basePrototypeOf(prototype: object): object | null {
   addTypesFor(prototype);
-  for (let at: object | null = prototype; at !== null; at = Object.getPrototypeOf(at) as object | null) {
-    if (at === Array.prototype || typeByPrototype.has(at)) return at;
-  }
-  return null;
+  return findInChain(prototype, at => (at === Array.prototype || typeByPrototype.has(at) ? at : undefined)) ?? null;
 }

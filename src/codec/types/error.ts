@@ -5,6 +5,7 @@ import {
   accepts,
   currentClass,
   engineClass,
+  findInChain,
   getterOf,
   globalClass,
   isEngineClass,
@@ -293,11 +294,7 @@ export function emptyErrorLike(value: object): object | null {
 
 /** Returns the name of the nearest built-in error class in the prototype chain. */
 function kindOf(value: Error): string {
-  for (let at: object | null = value; at !== null; at = Object.getPrototypeOf(at) as object | null) {
-    const kind = kindOfPrototype.get(at) ?? kindOfOtherContext(at);
-    if (kind !== undefined) return kind;
-  }
-  return "Error";
+  return findInChain(value, at => kindOfPrototype.get(at) ?? kindOfOtherContext(at)) ?? "Error";
 }
 
 /** Returns the class name if `prototype` belongs to a built-in error class of another realm. */

@@ -1,4 +1,4 @@
-import { accepts, getterOf } from "../classes/intrinsics.ts";
+import { accepts, findInChain, getterOf } from "../classes/intrinsics.ts";
 import { type Builtin, type Composite, fixedFields } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 
@@ -87,11 +87,9 @@ export const temporal: Composite & Builtin = {
 };
 
 function kindOf(value: object): Kind {
-  for (let at: object | null = value; at !== null; at = Object.getPrototypeOf(at) as object | null) {
-    const kind = kindOfPrototype.get(at);
-    if (kind !== undefined) return kind;
-  }
-  throw new TypeError("not a Temporal object");
+  const kind = findInChain(value, at => kindOfPrototype.get(at));
+  if (kind === undefined) throw new TypeError("not a Temporal object");
+  return kind;
 }
 
 /**
