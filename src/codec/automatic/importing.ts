@@ -63,17 +63,15 @@ function isFinal(found: Found | undefined): boolean {
 }
 
 function importOnce(name: Name, loaded: Found | undefined, options: ReaderOptions): Found | undefined {
-  let found = loaded;
   const tried = exhausted.getOrInsertComputed(options, () => new Set());
   const key = `${reader.file} ${formatName(name)}`;
-  if (!tried.has(key)) {
-    const load = () => trackCopies(options.importer, () => importName(name, options));
-    // The other build's class is still better than an error.
-    found = (found?.needsOtherBuild ? attempt(load) : load()) ?? found;
-    if (tried.size >= MAX_EXHAUSTED) tried.clear();
-    if (!isFinal(found)) tried.add(key);
-    if (found?.needsOtherBuild) warnOfOtherBuild(name, found);
-  }
+  if (tried.has(key)) return loaded;
+  const load = () => trackCopies(options.importer, () => importName(name, options));
+  // The other build's class is still better than an error.
+  const found = (loaded?.needsOtherBuild ? attempt(load) : load()) ?? loaded;
+  if (tried.size >= MAX_EXHAUSTED) tried.clear();
+  if (!isFinal(found)) tried.add(key);
+  if (found?.needsOtherBuild) warnOfOtherBuild(name, found);
   return found;
 }
 

@@ -31,14 +31,11 @@ export function writtenNameOf(value: object, isForTasks = false): AutomaticName 
   if (name?.instability === undefined || warned.has(name) || (isForTasks && excused.has(name))) return name;
   const isExcused = isForTasks && typeof value === "function" && !isClassLike(value) && !name.isBuilder();
   (isExcused ? excused : warned).add(name);
-  if (!isExcused) warnUnstable(name);
-  return name;
-}
-
-function warnUnstable(name: AutomaticName): void {
+  if (isExcused) return name;
   const { specifier } = parseModule(name.module);
   const text = `${shortName(name)} is stored under the name of its module, ${specifier}, which may not last: ${name.instability}. After the next build or deploy, readers may not find it. If stored values must outlive that, register() it under a name of your own in every process.`;
   warnOnce("PLASMID_UNSTABLE_NAME", text);
+  return name;
 }
 
 function findName(value: object): AutomaticName | undefined {

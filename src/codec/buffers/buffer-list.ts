@@ -12,22 +12,17 @@ export class BufferList {
   /** Returns the cached index for a list, updated with the entries appended since the last call. */
   static of(buffers: readonly Uint8Array[]): BufferList {
     const list = lists.getOrInsertComputed(buffers, () => new BufferList(buffers));
-    list.update();
+    if (buffers.length < list.length) {
+      list.indexes = new WeakMap();
+      list.length = 0;
+    }
+    for (; list.length < buffers.length; list.length++) {
+      const bytes = buffers[list.length]!;
+      if (bytes?.buffer === undefined) throw wrongType(`buffers[${list.length}]`, bytes, "a list of Uint8Arrays");
+      const pieces = list.indexes.getOrInsertComputed(bytes.buffer, () => new Map());
+      pieces.getOrInsert(rangeKey(bytes), list.length);
+    }
     return list;
-  }
-
-  private update(): void {
-    const { buffers } = this;
-    if (buffers.length < this.length) {
-      this.indexes = new WeakMap();
-      this.length = 0;
-    }
-    for (; this.length < buffers.length; this.length++) {
-      const bytes = buffers[this.length]!;
-      if (bytes?.buffer === undefined) throw wrongType(`buffers[${this.length}]`, bytes, "a list of Uint8Arrays");
-      const pieces = this.indexes.getOrInsertComputed(bytes.buffer, () => new Map());
-      pieces.getOrInsert(rangeKey(bytes), this.length);
-    }
   }
 
   /** Returns the index of the entry that covers exactly the same memory, or -1. */

@@ -9,21 +9,17 @@ export function debugLog(level: number): EncodeObserver {
     log(`encoding ${show(value)}`);
     try {
       const { message, buffers } = encode();
-      logMessage(message, buffers, level);
+      const outOfBand = buffers.length === 0 ? "" : ` and ${buffers.length} out of band`;
+      log(`encoded: ${grouped(message.length)} bytes${outOfBand}`);
+      if (level < 2) return;
+      // Loaded on first use, because every program imports this file.
+      const { readTree } = require("./tree.ts") as typeof import("./tree.ts");
+      for (const line of treeLines(readTree(message, { depth: 6, items: 20, buffers }))) log(`  ${line}`);
     } catch (error) {
       log(error === FULL ? "it did not fit" : `failed: ${error instanceof Error ? error.message : String(error)}`);
       throw error;
     }
   };
-}
-
-function logMessage(message: Uint8Array, buffers: readonly Uint8Array[], level: number): void {
-  const outOfBand = buffers.length === 0 ? "" : ` and ${buffers.length} out of band`;
-  log(`encoded: ${grouped(message.length)} bytes${outOfBand}`);
-  if (level < 2) return;
-  // Loaded on first use, because every program imports this file.
-  const { readTree } = require("./tree.ts") as typeof import("./tree.ts");
-  for (const line of treeLines(readTree(message, { depth: 6, items: 20, buffers }))) log(`  ${line}`);
 }
 
 function log(line: string): void {

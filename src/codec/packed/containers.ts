@@ -19,7 +19,6 @@ export function mayPackArray(encoder: ValueEncoder, array: readonly unknown[], l
  * Writes an array as a packed list. Like the Map and Set writers below, it expects an object that already has a
  * back-reference number, and returns -1 if the object can't be packed.
  */
-
 export function writePackedArray(encoder: ValueEncoder, array: readonly unknown[], p: number, depth: number): number {
   const q = writePacked(encoder, array, array.length, encoder.writeOpenExtHeader(c.EXT_PACKED_ARRAY, 0, p), depth);
   if (q >= 0) encoder.closeExt(p, q);

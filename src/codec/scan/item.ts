@@ -64,7 +64,10 @@ export function readItem(bytes: Bytes, tables: Tables | null = null): Item {
   if (kind === "array") return container(plural(size, "array", "element"), size, elementStep);
   if (kind === "map") return { ...container(plural(size, "object", "property"), size * 2, memberStep), firstKey: 0 };
   if (kind === "string") return text(bytes.text(size));
-  if (kind === "binary") return skipped(bytes, size, "Uint8Array");
+  if (kind === "binary") {
+    bytes.skip(size);
+    return leaf(`Uint8Array(${size})`, null);
+  }
   if (kind === "extension") return readExtension(bytes, size, bytes.uint(1), tables);
   const shape = tables?.readShape(bytes, lead);
   if (shape !== undefined) return container(shape.type, shape.keys.length, index => memberStep(1, shape.keys[index]));
@@ -88,11 +91,6 @@ function bigint(value: bigint): Item {
 
 function text(value: string): Item {
   return leaf("string", showKey(value), value);
-}
-
-function skipped(bytes: Bytes, size: number, name: string): Item {
-  bytes.skip(size);
-  return leaf(`${name}(${size})`, null);
 }
 
 /** Formats a label such as `array, 3 elements`. */

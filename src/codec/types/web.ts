@@ -28,11 +28,6 @@ const LONG_HOST = 1000;
 /** Estimated parse time per pair of characters in a host. Sorting Unicode combining marks takes quadratic time. */
 const MS_PER_MARK_PAIR = 0.5e-6;
 
-/** Whether an object is a native URL, not a polyfill. */
-function isEngineURL(value: object): value is URL {
-  return !isPolyfill(EngineURL, value) && !isNotURL(value) && accepts(hrefOf, value);
-}
-
 /** A URL: `[href]`. */
 export const url: Composite<URL> & Builtin<URL> = {
   ...fixedFields(c.EXT_URL, 1, () => ".href"),
@@ -56,7 +51,7 @@ export const url: Composite<URL> & Builtin<URL> = {
     return new (currentClass(EngineURL, "toJSON"))(href);
   },
   refine(value, encoder) {
-    if (isEngineURL(value)) encoder.stateOf(UrlLinks).add(value);
+    if (!isPolyfill(EngineURL, value) && url.isInstance!(value)) encoder.stateOf(UrlLinks).add(value as URL);
     return undefined;
   },
 };
