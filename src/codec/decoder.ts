@@ -17,6 +17,7 @@ import { readList } from "./packed/list.ts";
 import { compositeOf, readerByCode } from "./registry/by-code.ts";
 import { namedConstant } from "./registry/own-constants.ts";
 import { type ReadShape, ReadShapes } from "./shapes/read-shapes.ts";
+import { closeMessage, openMessage } from "./shapes/shape-tree.ts";
 import { BufferSlice } from "./tables/back-reference-reader.ts";
 import { allowSlots, detectFrozenPrototype } from "./types/property.ts";
 import { readWideText } from "./types/scalars.ts";
@@ -156,6 +157,7 @@ export class Decoder extends CompositeReader {
     this.buffers = buffers;
     this.references = references;
     let copied: object | undefined;
+    openMessage();
     try {
       if (source[start]! >= c.EXT8 && source[start]! <= c.EXT32) this.readHeader();
       const value = this.read(0);
@@ -170,9 +172,11 @@ export class Decoder extends CompositeReader {
       this.shapes = null;
       this.exported = null;
       this.releaseStrings();
+      this.releaseValues();
       this.releaseCopy();
       this.buffers = null;
       this.references = null;
+      closeMessage();
     }
     return this.decodeAgain(copied, source, start, end, buffers, references);
   }
@@ -307,8 +311,8 @@ export class Decoder extends CompositeReader {
 
   private readShaped(shape: ReadShape, depth: number): unknown {
     if (depth >= this.recursion) return readIteratively(this, openFrame.shaped(this, shape), depth);
-    const { keys, type, code } = shape;
-    this.chargeElements(keys.length);
+    const { count, type, code } = shape;
+    this.chargeElements(count);
     if (type !== null) return this.readShapedComposite(shape, type, depth + 1);
     const reader = code === null ? null : this.objects === null ? code.reader : code.graphReader;
     return reader === null ? this.readValues(shape, depth + 1) : reader(this, depth + 1);

@@ -1,15 +1,15 @@
-import { findFork, ROOT, type TreeShape } from "../../../src/codec/shapes/shape-tree.ts";
-import { encodeKey, wordsOfKey } from "../../../src/codec/wire/encoded-keys.ts";
+import { MAX_KNOWN_KEYS } from "../../../src/codec/jit/shape-code.ts";
+import { findFork, nodeAfter, rootOf, shapeAt, type TreeShape, words } from "../../../src/codec/shapes/shape-tree.ts";
+import { encodeKey, isKeyAt } from "../../../src/codec/wire/encoded-keys.ts";
 
 /** Returns the shape with these keys if the decoder's tree has it. It does not count as a use. */
 export function findShape(keys: readonly string[]): TreeShape | null {
-  let shape: TreeShape | null = ROOT;
-  let w = 0;
-  for (const [index, key] of keys.entries()) {
-    const view = encodeKey(key);
-    if (shape.keys[index] !== key) shape = findFork(shape, index, keys.length, w, view, 0, view.byteLength);
-    if (shape === null) return null;
-    w += wordsOfKey(view.byteLength);
+  if (keys.length > MAX_KNOWN_KEYS) return null;
+  let node = rootOf(keys.length);
+  for (const key of keys.map(encodeKey)) {
+    if (!isKeyAt(words, node, key, 0, key.byteLength)) node = findFork(node, key, 0, key.byteLength);
+    if (node === 0) return null;
+    node = nodeAfter(node, key.byteLength);
   }
-  return shape;
+  return shapeAt(node);
 }

@@ -3,7 +3,7 @@ import * as msgpack from "@msgpack/msgpack";
 import { Decoder } from "../../../src/codec/decoder.ts";
 import { DecodeError, decode, encode } from "../../../src/codec/index.ts";
 import { MAX_KEYS } from "../../../src/codec/jit/code.ts";
-import { MAX_READER_KEYS, USES_BEFORE_KEY_READER } from "../../../src/codec/jit/key-reader.ts";
+import { MAX_READER_KEYS, USES_BEFORE_READER } from "../../../src/codec/jit/readers.ts";
 import { COMPILED_USES } from "../../../src/codec/shapes/shape-cache.ts";
 import fc from "../../support/fast-check.ts";
 import { scaled } from "../../support/long.ts";
@@ -24,7 +24,7 @@ function train(value: Record<string, unknown>): void {
   const keys = Object.keys(value);
   // A tree that is full of the shapes of other tests takes a while to make room.
   for (let round = 0; round < 50; round++) {
-    for (let i = 0; i < USES_BEFORE_KEY_READER; i++) decode(bytes);
+    for (let i = 0; i < USES_BEFORE_READER; i++) decode(bytes);
     const shape = findShape(keys);
     if (shape !== null && (shape.keyReader !== null || keys.length > MAX_READER_KEYS)) return;
   }

@@ -1,8 +1,15 @@
 import { describe, expect, test } from "bun:test";
 import { DecodeError, Decoder, decode, encode, register, registerSerializer } from "../../../src/codec/index.ts";
-import { MAX_READER_SHAPES, USES_BEFORE_KEY_READER } from "../../../src/codec/jit/key-reader.ts";
+import { MAX_READER_SHAPES, USES_BEFORE_READER } from "../../../src/codec/jit/readers.ts";
 import { MAX_KNOWN_KEYS } from "../../../src/codec/jit/shape-code.ts";
-import { addShape, MAX_WEIGHT, SIGHTINGS, SIGHTINGS_PER_PERIOD } from "../../../src/codec/shapes/shape-tree.ts";
+import {
+  addShape,
+  MAX_WEIGHT,
+  MIN_READER_SHARE,
+  SIGHTINGS,
+  SIGHTINGS_PER_PERIOD,
+} from "../../../src/codec/shapes/shape-tree.ts";
+import { EXT8 } from "../../../src/codec/wire/constants.ts";
 import fc from "../../support/fast-check.ts";
 import { scaled } from "../../support/long.ts";
 import { fixedSeed } from "../../support/random.ts";
@@ -22,7 +29,7 @@ class Row {
 register("tree.Row", Row);
 
 /** Enough reads for each kind of code. */
-const HOT = USES_BEFORE_KEY_READER + 100;
+const HOT = USES_BEFORE_READER + 100;
 
 function warm(bytes: Uint8Array, times = HOT): void {
   for (let i = 0; i < times; i++) decode(bytes);
@@ -158,12 +165,35 @@ describe("the tree of shapes decodes like a plain decoder", () => {
     }
   });
 
+  test("for each shortcut of a reader of references, with each other value in its place, and cut off anywhere", () => {
+    const values = [null, true, 5, 300, 70_000, -1, 0.1, "", "é", "a string that repeats", "x".repeat(40), [{}]];
+    for (const [i, usual] of values.entries()) {
+      const keys = [`referred to ${i}`, "and again"];
+      const pageOf = (value: unknown) => Array.from({ length: 40 }, () => ({ [keys[0]!]: value, [keys[1]!]: value }));
+      const copied = (value: unknown) => encodeIn(2, JSON.parse(JSON.stringify(pageOf(value))));
+      const bytes = copied(usual);
+      for (let round = 0; round < 20 && !findShape(keys)?.reader; round++) warm(bytes, HOT / 8);
+      expect(findShape(keys)!.reader).not.toBeNull();
+      for (const value of values) expect(decode(copied(value))).toEqual(pageOf(value));
+      // Shorten the size in the header too, which is checked first.
+      for (let cut = 1; cut < 40; cut++) {
+        const short = Buffer.from(bytes.subarray(0, -cut));
+        const width = 1 << (bytes[0]! - EXT8);
+        short.writeUIntBE(short.readUIntBE(1, width) - cut, 1, width);
+        // The second time, the decoder reads the array in place, and nothing follows its end.
+        const decoder = new Decoder();
+        for (let time = 0; time < 2; time++)
+          expect(() => decoder.decodeFrom(short, 0, short.length, null, null)).toThrow(/cut off|exceed the message/);
+      }
+    }
+  });
+
   const seed = fixedSeed(0x7ee);
   test(`for mutants of frequent messages, with seed ${seed}`, () => {
     const inner = { id: 7, "a longer key": "some text", "\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0": 1, é: [1.5, "ab"] };
     const values = PROTOTYPES.slice(2).map(prototype => objectOf(prototype, Object.entries({ a: 1, inner, zz: 300 })));
     const messages = values.flatMap(settingsOf).map(value => encode(value));
-    for (const bytes of messages) warm(bytes, bytes.length < 100 ? HOT : 30);
+    for (const bytes of messages) warm(bytes, bytes.length < 100 ? HOT : HOT / 4);
     const outcome = (run: () => unknown) => {
       try {
         return { value: run() };
@@ -206,6 +236,26 @@ describe("a frequent shape", () => {
     expect(() => decode(bytes, { maxDepth: 2 })).toThrow("nested deeper");
     expect(() => decode(bytes, { maxElements: 7 })).toThrow("maxElements");
     expect(decode(bytes, { maxDepth: 3, maxElements: 8 })).toEqual({ outer: { inner: { x: 1, y: 2 } } });
+  });
+
+  test("gets no reader soon if it is one of very many", () => {
+    const all = Array.from({ length: 2 / MIN_READER_SHARE }, (_, i) => [`one of many ${i}`]);
+    const messages = all.map(([key]) => encode({ [key!]: 1 }));
+    for (let round = 0; round < 2 * HOT; round++) for (const bytes of messages) decode(bytes);
+    expect(all.map(keys => findShape(keys)!.keyReader)).toEqual(all.map(() => null));
+    warm(messages[0]!, 2 * HOT);
+    expect(findShape(all[0]!)!.keyReader).not.toBeNull();
+  });
+
+  test.each([2, 100])("with %d keys leaves none of its values in the decoder, also after an error", count => {
+    const bytes = encodeIn(1, Object.fromEntries(Array.from({ length: count }, (_, k) => [`kept ${k}`, [k]])));
+    warm(bytes, 50);
+    const decoder = new Decoder();
+    const held = () => (decoder as unknown as { stack: unknown[] }).stack.filter(value => value !== null);
+    decoder.decode(bytes);
+    expect(held()).toEqual([]);
+    expect(() => decoder.decode(bytes.subarray(0, -1))).toThrow(DecodeError);
+    expect(held()).toEqual([]);
   });
 
   test("is also found for instances, objects without a prototype, and graphs", () => {
@@ -285,6 +335,35 @@ describe("the tree's memory", () => {
     const messages = all.map(messageOf);
     for (let round = 0; round < 30; round++) for (const bytes of messages) decode(bytes);
     expect(all.filter(keys => findShape(keys) !== null).length).toBeLessThan(all.length / 3);
+  });
+
+  test("is not rearranged while a message is being read", () => {
+    class Flood {}
+    let floods = false;
+    const flood = () => {
+      for (let i = 0; i < MAX_WEIGHT / 100; i++) addShape(newKeys(100));
+      for (let i = 0; i < 3 * SIGHTINGS_PER_PERIOD; i++) decode(messageOf(newKeys(1)));
+    };
+    registerSerializer(Flood, {
+      name: "tree.Flood",
+      serialize: () => 0,
+      deserialize: () => {
+        if (floods) flood();
+        return new Flood();
+      },
+    });
+    const unused = newKeys(50);
+    addShape(unused);
+    const value = { "before the flood": 1, flood: new Flood(), "after the flood": 2 };
+    const bytes = encode(value);
+    warm(bytes, 50);
+    const { path } = findShape(Object.keys(value))!;
+    floods = true;
+    expectSame(decode(bytes), value);
+    floods = false;
+    expect(findShape(Object.keys(value))!.path).not.toEqual(path);
+    expect(findShape(unused)).toBeNull();
+    expectSame(decode(bytes), value);
   });
 
   test("is bounded, keeps the shapes in use, and makes room for new ones", () => {

@@ -8,7 +8,7 @@ import { gainedMembersReason } from "../registry/private-state.ts";
 import { hasSameContents } from "../registry/same-contents.ts";
 import { everySecond } from "../shapes/keys.ts";
 import { ReadShape } from "../shapes/read-shapes.ts";
-import { addShape, isFrequent, ROOT } from "../shapes/shape-tree.ts";
+import { addShape, isFrequent, rootOf, shapeAt } from "../shapes/shape-tree.ts";
 import * as c from "../wire/constants.ts";
 import { mix } from "../wire/encoded-keys.ts";
 import { isStoredError } from "../wire/errors.ts";
@@ -58,9 +58,10 @@ export abstract class CompositeReader extends ObjectReader implements DecodeCont
   private readKeyed(type: Composite, count: number, slot: number, start: number, depth: number): object {
     const head = this.readMany(type.firstKey!, depth);
     const object = this.create(type, head, slot, start);
-    const values: unknown[] = new Array(count);
-    const shape = this.followKeys(ROOT, values, 0, 0, COMPOSITE, depth);
-    const { followed } = this;
+    const node = this.followKeys(rootOf(count), count, 0, COMPOSITE, depth);
+    const shape = shapeAt(node);
+    const { followed, height } = this;
+    const values = this.stack.slice(height, height + followed);
     if (followed === count) {
       this.fillShaped(type, object, head, shape.plain, values, start);
       this.shapes?.add(new ReadShape(shape.keys, type, head, shape));
@@ -75,7 +76,7 @@ export abstract class CompositeReader extends ObjectReader implements DecodeCont
       fields.push(this.read(depth));
     }
     this.fill(type, object, fields, start);
-    if (isFrequent(shape, followed, hash)) addShape(everySecond(fields, head.length));
+    if (isFrequent(node, hash)) addShape(everySecond(fields, head.length));
     this.defineShape(type, fields);
     return object;
   }

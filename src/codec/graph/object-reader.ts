@@ -1,12 +1,13 @@
 import type { ValueDecoder } from "../context.ts";
-import { MAX_KEYS } from "../jit/code.ts";
 import { MAX_KNOWN_KEYS, plainObject } from "../jit/shape-code.ts";
 import type { ReadShape, ReadShapes } from "../shapes/read-shapes.ts";
 import * as tree from "../shapes/shape-tree.ts";
-import { BackReferenceReader } from "../tables/back-reference-reader.ts";
+import { BackReferenceReader, emptied } from "../tables/back-reference-reader.ts";
 import { isOrdinaryKeyAt, setProperty } from "../types/property.ts";
-import { FIXSTR, STR8 } from "../wire/constants.ts";
-import { cachedKey, hashKey, isKeyAt, keySizeAt, mix, wordsOfKey } from "../wire/encoded-keys.ts";
+import { FIXMAP, FIXSTR, NIL, STR8 } from "../wire/constants.ts";
+import { cachedKey, hashKey, isKeyAt, keySizeAt, mix } from "../wire/encoded-keys.ts";
+
+const { words } = tree;
 
 /** A `target` of `followKeys`. */
 export const COMPOSITE = {};
@@ -21,6 +22,10 @@ export abstract class ObjectReader extends BackReferenceReader {
   protected keyHash = 0;
   /** The number of properties that `followKeys` has just read. */
   protected followed = 0;
+  /** The values of the objects that are being read, which take `height` elements. That spares each object an array. */
+  protected stack: unknown[] = new Array(1).fill(null);
+  protected height = 0;
+  private maxHeight = 0;
 
   /** @internal */
   abstract read(depth: number): unknown;
@@ -30,85 +35,106 @@ export abstract class ObjectReader extends BackReferenceReader {
   /** Reads `count` properties into a plain object, or into a Map if a key is not a string. */
   protected readProperties(this: ObjectReader & ValueDecoder, count: number, depth: number): object {
     if (count === 0) return this.track({});
-    if (count > MAX_KNOWN_KEYS) return this.readRest(this.track({}), tree.ROOT, 0, count, depth);
+    if (count > MAX_KNOWN_KEYS) return this.readRest(this.track({}), tree.rootOf(0), 0, count, depth);
+    if (this.objects !== null) return this.readGraphObject(count, depth);
     const { bytes, p } = this;
-    let guess = tree.guesses[tree.guessSlot(count, bytes[p]!, bytes[p + 1]!)]!;
-    if (guess.count !== count) guess = tree.ROOT;
-    if (this.objects !== null) return this.readGraphObject(guess, count, depth);
-    return guess.keyReader === null ? this.resume(guess, new Array(count), 0, 0, depth) : guess.keyReader(this, depth);
+    const reader = tree.guessReader(count, bytes[p]!, bytes[p + 1]!);
+    return reader === null ? this.readPlain(tree.rootOf(count), count, 0, depth) : reader(this, depth);
   }
 
-  /** @internal Continues a plain object at its property `from`. The arguments are those of `followKeys`. */
-  resume(start: tree.TreeShape, values: unknown[], from: number, firstWord: number, depth: number): object {
-    const count = values.length;
-    const shape = this.followKeys(start, values, from, firstWord, null, depth);
-    const { followed } = this;
+  /** @internal Continues a plain object at its property `from`, after a key reader has read the earlier `values`. */
+  resume(start: number, values: readonly unknown[], from: number, depth: number): object {
+    for (let i = 0; i < from; i++) this.stack[this.height + i] = values[i];
+    return this.readPlain(start, values.length, from, depth);
+  }
+
+  private readPlain(start: number, count: number, from: number, depth: number): object {
+    const node = this.followKeys(start, count, from, null, depth);
+    const shape = tree.shapeAt(node);
+    const { followed, stack, height } = this;
     if (followed < count)
-      return this.readRest(plainObject(shape.keys, values, followed), shape, followed, count, depth);
+      return this.readRest(plainObject(shape.keys, stack, height, followed), node, followed, count, depth);
     this.shapes?.add(shape.plain);
-    shape.countUse(values);
-    return shape.create(values);
+    shape.countUse(stack, height);
+    return shape.create(stack, height);
   }
 
   /** In a graph, a value may refer to the object, and a deserializer may read the properties that it has so far. */
-  private readGraphObject(guess: tree.TreeShape, count: number, depth: number): object {
+  private readGraphObject(count: number, depth: number): object {
     const object = this.track<Record<string, unknown>>({});
-    const shape = this.followKeys(guess, new Array(count), 0, 0, object, depth);
-    if (this.followed < count) return this.readRest(object, shape, this.followed, count, depth);
+    const node = this.followKeys(tree.rootOf(count), count, 0, object, depth);
+    if (this.followed < count) return this.readRest(object, node, this.followed, count, depth);
+    const shape = tree.shapeAt(node);
     this.shapes?.add(shape.plain);
     shape.isUsed = true;
     return object;
   }
 
   /**
-   * Reads properties into `values`, as long as the tree has their keys. Returns a shape that starts with those.
+   * Reads up to `count` properties, as long as the tree has their keys, and returns the node after those.
+   * The values are on `stack` from `height`, until the next read.
    *
-   * @param start a shape with as many keys, whose first `from` have been read and take `firstWord` words; or the root
+   * @param start the node after the first `from` keys, which have been read
    * @param target an object that gets each property at once; or `COMPOSITE`, whose keys count as strings of the message
    */
   protected followKeys(
-    start: tree.TreeShape,
-    values: unknown[],
+    start: number,
+    count: number,
     from: number,
-    firstWord: number,
     target: Record<string, unknown> | null,
     depth: number,
-  ): tree.TreeShape {
+  ): number {
     const view = this.dataView();
-    const { end } = this;
-    const count = values.length;
-    let shape = start;
-    let { words } = shape;
+    const { end, stack, height } = this;
+    if (height + count > this.maxHeight) this.maxHeight = height + count;
+    let node = start;
+    let { p } = this;
     let i = from;
-    for (let w = firstWord; i < count; i++) {
-      const { p } = this;
-      if (!isKeyAt(words, w, view, p, end)) {
-        const fork = tree.findFork(shape, i, count, w, view, p, end);
-        if (fork === null) break;
-        shape = fork;
-        words = fork.words;
+    for (; i < count; i++) {
+      if (!isKeyAt(words, node, view, p, end)) {
+        const fork = tree.findFork(node, view, p, end);
+        if (fork === 0) break;
+        node = fork;
       }
-      const size = words[w]!;
-      this.p = p + size;
-      w += wordsOfKey(size);
-      if (target === COMPOSITE) this.trackString(shape.keys[i]!);
-      const value = this.readElement(depth);
-      if (target === null || target === COMPOSITE) values[i] = value;
-      else setProperty(target, shape.keys[i]!, value);
+      const keySize = words[node]!;
+      p += keySize;
+      node = tree.nodeAfter(node, keySize);
+      if (target === COMPOSITE) this.trackString(tree.shapeAt(node).keys[i]!);
+      // Small integers and strings of up to 255 bytes are read here. At the end of the message, `read` decides.
+      const lead = p + 1 < end ? view.getUint8(p) : NIL;
+      const text = lead === STR8 ? p + 2 : p + 1;
+      const size = lead === STR8 ? view.getUint8(p + 1) : lead ^ FIXSTR;
+      let value: unknown = lead;
+      if (lead < FIXMAP) {
+        p++;
+      } else if ((size < 32 || lead === STR8) && text + size <= end) {
+        value = this.trackString(this.stringAt(text, size));
+        p = text + size;
+      } else {
+        this.p = p;
+        this.height = height + i;
+        value = this.read(depth);
+        p = this.p;
+      }
+      stack[height + i] = value;
+      if (target !== null && target !== COMPOSITE) setProperty(target, tree.shapeAt(node).keys[i]!, value);
     }
+    this.p = p;
+    this.height = height;
     this.followed = i;
-    return shape;
+    return node;
   }
 
-  /** Reads the properties from the index `from`. `object` has the earlier ones, whose keys are those of `shape`. */
-  private readRest(
-    object: Record<string, unknown>,
-    shape: tree.TreeShape,
-    from: number,
-    count: number,
-    depth: number,
-  ): object {
-    const keys = this.shapes === null ? null : shape.keys.slice(0, from);
+  /** Call at the end of each message. */
+  protected releaseValues(): void {
+    if (this.maxHeight === 0) return;
+    this.stack = emptied(this.stack, this.maxHeight, null);
+    this.height = this.maxHeight = 0;
+  }
+
+  /** Reads the properties from the index `from`. `object` has the earlier ones, whose keys lead to `node`. */
+  private readRest(object: Record<string, unknown>, node: number, from: number, count: number, depth: number): object {
+    const keys = this.shapes === null ? null : tree.shapeAt(node).keys.slice(0, from);
     // The keys of a large dictionary would evict each other from the cache.
     const isSmall = count <= MAX_KNOWN_KEYS;
     let hash = count;
@@ -121,7 +147,7 @@ export abstract class ObjectReader extends BackReferenceReader {
       if (isOrdinary) object[key] = this.readElement(depth);
       else setProperty(object, key, this.read(depth));
     }
-    if (isSmall && tree.isFrequent(shape, from, hash)) tree.addShape(Object.keys(object));
+    if (isSmall && tree.isFrequent(node, hash)) tree.addShape(Object.keys(object));
     if (keys !== null) this.shapes!.define(keys);
     return object;
   }
@@ -172,14 +198,22 @@ export abstract class ObjectReader extends BackReferenceReader {
 
   /** Reads the values of a plain object that refers to a shape without a reader. */
   protected readValues(shape: ReadShape, depth: number): object {
-    const { keys, code } = shape;
+    const { keys, count, code } = shape;
+    if (code !== null && this.objects === null) {
+      const { stack, height } = this;
+      if (height + count > this.maxHeight) this.maxHeight = height + count;
+      for (let at = height; at < height + count; at++) {
+        this.height = at;
+        stack[at] = this.readElement(depth);
+      }
+      this.height = height;
+      code.countReference(stack, height);
+      return code.create(stack, height);
+    }
     if (code === null) this.countReference(shape);
-    else code.countReference(this.objects !== null);
-    // A shape that is too wide for a reader still gets a constructor.
-    if (code !== null && this.objects === null && keys.length > MAX_KEYS)
-      return code.create(this.readMany(keys.length, depth));
+    else code.countGraphReference();
     const object = this.track<Record<string, unknown>>({});
-    for (let i = 0; i < keys.length; i++) setProperty(object, keys[i]!, this.read(depth));
+    for (let i = 0; i < count; i++) setProperty(object, keys[i]!, this.read(depth));
     return object;
   }
 }

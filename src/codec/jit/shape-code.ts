@@ -6,8 +6,8 @@ import { MAX_KEYS, makeCode, quoteKeys } from "./code.ts";
 export const MAX_KNOWN_KEYS = 256;
 
 /** Objects to read before each kind of code pays for its compilation. */
-export const USES_BEFORE_CONSTRUCTOR = 128;
-export const USES_BEFORE_VALUES_READER = 200;
+export const USES_BEFORE_CONSTRUCTOR = 32;
+export const USES_BEFORE_GRAPH_READER = 200;
 
 export type Reader = (decoder: ValueDecoder, depth: number) => object;
 
@@ -15,12 +15,11 @@ export type Reader = (decoder: ValueDecoder, depth: number) => object;
 export class ShapeCode {
   /** Cleared by the tree of shapes, to find those that it can drop. */
   isUsed = false;
-  /** Read the values after a reference to this shape into a plain object, without and with back references. */
-  reader: Reader | null = null;
+  /** Reads the values after a reference to this shape into a plain object, in a message with back references. */
   graphReader: Reader | null = null;
   private uses = 0;
   private canCompile = true;
-  private construct: ((...values: unknown[]) => object) | null = null;
+  private construct: ((values: readonly unknown[], first: number) => object) | null = null;
   private assign: ((object: object, values: readonly unknown[]) => void) | null = null;
   private readonly emptySlots: number;
 
@@ -28,14 +27,13 @@ export class ShapeCode {
     this.emptySlots = emptySlotsOf(keys);
   }
 
-  /** Returns a plain object with these values. */
-  create(values: readonly unknown[]): object {
+  /** Returns a plain object with the values from the index `first`. */
+  create(values: readonly unknown[], first: number): object {
     this.isUsed = true;
     const { construct, emptySlots } = this;
-    if (construct !== null && (emptySlots === 0 || takeSlots(emptySlots)))
-      return Reflect.apply(construct, null, values);
+    if (construct !== null && (emptySlots === 0 || takeSlots(emptySlots))) return construct(values, first);
     if (construct === null && this.isDue(USES_BEFORE_CONSTRUCTOR)) this.construct = this.compile(constructorSource);
-    return plainObject(this.keys, values, values.length);
+    return plainObject(this.keys, values, first, this.keys.length);
   }
 
   /** Defines the properties of an empty object, bypassing inherited setters. Returns false if there is no code for that. */
@@ -47,11 +45,10 @@ export class ShapeCode {
     return this.assign !== null;
   }
 
-  /** Counts a reference that was read without `reader` or `graphReader`. */
-  countReference(isGraph: boolean): void {
-    if (this.keys.length > MAX_KEYS || this.emptySlots > 0 || !this.isDue(USES_BEFORE_VALUES_READER)) return;
-    if (isGraph) this.graphReader = this.compile(graphReaderSource);
-    else this.reader = this.compile(readerSource);
+  /** Counts a reference that was read without `graphReader`. */
+  countGraphReference(): void {
+    if (this.keys.length > MAX_KEYS || this.emptySlots > 0 || !this.isDue(USES_BEFORE_GRAPH_READER)) return;
+    this.graphReader = this.compile(graphReaderSource);
   }
 
   private isDue(uses: number): boolean {
@@ -66,18 +63,14 @@ export class ShapeCode {
   }
 }
 
-/** Parameters take less code than reading an array. The parentheses make V8 parse the function only once. */
+/** The parentheses make V8 parse the function only once. */
 function constructorSource(keys: string[]): string {
-  return `(function (${keys.map((_, k) => `v${k}`)}) { return { ${keys.map((key, k) => `${key}: v${k}`)} }; })`;
+  return `(function (v, i) { return { ${keys.map((key, k) => `${key}: v[i + ${k}]`)} }; })`;
 }
 
 function assignmentSource(keys: string[]): string {
   const lines = keys.map((key, k) => `if (${key} in o) defineOwn(o, ${key}, v[${k}]); else o[${key}] = v[${k}];`);
   return `(o, v) => { ${lines.join(" ")} }`;
-}
-
-function readerSource(keys: string[]): string {
-  return `(d, n) => ({ ${keys.map(key => `${key}: d.read(n)`)} })`;
 }
 
 /** Numbers the object first, because the values may refer to it. */
@@ -86,13 +79,14 @@ function graphReaderSource(keys: string[]): string {
   return `(d, n) => { const o = d.track({ ${keys.map(key => `${key}: undefined`)} }); ${lines.join(" ")} return o; }`;
 }
 
-/** Returns a plain object with the first `count` keys and values. */
+/** Returns a plain object with the first `count` keys, and the values from the index `first`. */
 export function plainObject(
   keys: readonly string[],
   values: readonly unknown[],
+  first: number,
   count: number,
 ): Record<string, unknown> {
   const object: Record<string, unknown> = {};
-  for (let k = 0; k < count; k++) setProperty(object, keys[k]!, values[k]);
+  for (let k = 0; k < count; k++) setProperty(object, keys[k]!, values[first + k]);
   return object;
 }

@@ -1,8 +1,8 @@
 import type { Composite } from "../extension.ts";
-import type { ShapeCode } from "../jit/shape-code.ts";
 import * as c from "../wire/constants.ts";
 import type { Input } from "../wire/input.ts";
 import { definesShape, isReferable } from "./keys.ts";
+import type { TreeShape } from "./shape-tree.ts";
 
 /** A shape that a message has defined. Messages share those of the tree of shapes. */
 export class ReadShape {
@@ -10,6 +10,8 @@ export class ReadShape {
   isChecked = false;
   /** The number of references that were read without `code`. */
   references = 0;
+  /** The number of keys, which spares each reference a cache miss. */
+  readonly count: number;
 
   /**
    * @param type null for plain objects
@@ -20,8 +22,10 @@ export class ReadShape {
     readonly keys: readonly string[],
     readonly type: Composite | null,
     readonly head: readonly unknown[],
-    public code: ShapeCode | null,
-  ) {}
+    public code: TreeShape | null,
+  ) {
+    this.count = keys.length;
+  }
 }
 
 const NO_FIELDS: readonly unknown[] = [];

@@ -1,10 +1,12 @@
-// The shapes that this thread reads often, as a tree. A decoder compares an object's keys with those of one shape. Where
-// they differ, it continues with the child that forks off at that key. The root has no keys, so every object forks there.
+// The shapes that this thread reads often, as a tree of their keys. A decoder compares an object's keys with consecutive
+// nodes. Where they differ, it continues with the fork that has the key. Each number of keys has a root, where all fork.
+//
+// All nodes are in one array, which stays in the processor's cache. An object for each would cost a miss per fork.
 
-import { addKeyReader, USES_BEFORE_KEY_READER, type Variant } from "../jit/key-reader.ts";
+import { addKeyReader, USES_BEFORE_READER, type Variant, valuesReader } from "../jit/readers.ts";
 import { MAX_KNOWN_KEYS, type Reader, ShapeCode } from "../jit/shape-code.ts";
 import { MAX_SHAPE_KEY_LENGTH } from "../wire/constants.ts";
-import { encodeKey, hashKey, isKeyAt, keySizeAt, mix, storeKey } from "../wire/encoded-keys.ts";
+import { encodeKey, hashKey, isKeyAt, keySizeAt, mix, storeKey, wordsOfKey } from "../wire/encoded-keys.ts";
 import { utf8Length } from "../wire/text.ts";
 import { sizeOfKeys } from "./keys.ts";
 import { ReadShape } from "./read-shapes.ts";
@@ -19,129 +21,145 @@ const SIGHTING_SCORE = 4;
 export const SIGHTINGS_PER_PERIOD = 1 << 14;
 /** Limit on the total weight of the shapes. A key weighs about 1, and takes about 200 bytes with its code. */
 export const MAX_WEIGHT = 1 << 16;
+const MAX_WORDS = 1 << 18;
+/** A full tree is rebuilt if this share of it is unused. */
+const MIN_UNUSED_SHARE = 1 / 8;
 const SLOT_BITS = 12;
 const GUESS_BITS = 10;
 /** Limits the time of a lookup, also for keys that were chosen to collide. */
-const MAX_BUCKET_SHAPES = 16;
+const MAX_BUCKET_FORKS = 16;
 /** With many optional keys, following more forks would take longer than it saves. Frequent shapes come first. */
 const MAX_DEPTH = 6;
 
-/** A shape becomes the first guess each time that it was read this often without a reader. A power of two. */
+/** A shape replaces the guess in its slot each time that it was read this often without a reader. A power of two. */
 const USES_PER_GUESS = 32;
+/** Hundreds of readers take long to be optimized, so a shape with a smaller share of `slowReads` needs more uses. */
+export const MIN_READER_SHARE = 1 / 32;
+const USES_OF_RARE_SHAPE = 1 << 17;
+
+/** The number of plain objects in the tree that this thread has read without a reader. */
+let slowReads = 0;
 
 export class TreeShape extends ShapeCode {
-  /** The next shape in its bucket. */
-  next: TreeShape | null = null;
-  isDropped = false;
-  /** Reads the properties of a plain object that probably has these keys. */
-  keyReader: Reader | null = null;
-  readonly depth: number;
-  /** The number of keys, which spares lookups a cache miss. */
-  readonly count: number = this.keys.length;
-  private followed = 0;
   /** The entry for a message's table of shapes, if the object is plain. */
   readonly plain: ReadShape = new ReadShape(this.keys, null, [], this);
+  /** Reads the values after a reference to this shape into a plain object, in a message without back references. */
+  reader: Reader | null = null;
+  private followed = 0;
+  private referred = 0;
+  /** Reads the properties of a plain object that probably has these keys. */
+  keyReader: Reader | null = null;
+  readonly count: number = this.keys.length;
+  /** The number of forks on its path, and its `guessSlot`. */
+  depth = 0;
+  slot = 0;
+  /** The node with which each key is compared first. */
+  path: number[] = [];
+  /** The value of `slowReads` when the shape was last considered for a reader. */
+  private consideredAt = slowReads;
 
-  /**
-   * @param words the encoded keys; see `storeKey`
-   * @param forkAt the index of the first key that differs from the parent's
-   * @param slot its `guessSlot`
-   */
-  constructor(
-    keys: readonly string[],
-    readonly words: Int32Array,
-    readonly hash: number,
-    readonly parent: TreeShape | null,
-    readonly forkAt: number,
-    private readonly slot: number,
-  ) {
-    super(keys);
-    this.depth = parent === null ? 0 : parent.depth + 1;
+  /** Counts a plain object that was read without `keyReader`. Its values start at the index `first`. */
+  countUse(values: readonly unknown[], first: number): void {
+    slowReads++;
+    if ((++this.followed & (USES_PER_GUESS - 1)) !== 0) return;
+    if (this.keyReader === null && this.deservesReader(this.followed))
+      variants[this.slot] = addKeyReader(this, values.slice(first, first + this.count), variants[this.slot]!);
+    guesses[this.slot] = this.keyReader === null ? null : this;
   }
 
-  /** Counts a plain object that was read without `keyReader`. */
-  countUse(values: readonly unknown[]): void {
-    if ((++this.followed & (USES_PER_GUESS - 1)) !== 0 || this.isDropped) return;
-    guesses[this.slot] = this;
-    if (this.followed < USES_BEFORE_KEY_READER) return;
-    this.followed = 0;
-    if (this.keyReader === null) variants[this.slot] = addKeyReader(this, values, variants[this.slot]!);
+  /** Like `countUse`, for a reference that was read without `reader`. */
+  countReference(values: readonly unknown[], first: number): void {
+    slowReads++;
+    if (this.deservesReader(++this.referred))
+      this.reader ??= valuesReader(this.keys, values.slice(first, first + this.count));
+  }
+
+  private deservesReader(uses: number): boolean {
+    if (uses % USES_BEFORE_READER !== 0) return false;
+    const isCommon = slowReads - this.consideredAt <= USES_BEFORE_READER / MIN_READER_SHARE;
+    this.consideredAt = slowReads;
+    return isCommon || uses >= USES_OF_RARE_SHAPE;
   }
 }
 
-/** Its words match no key. */
-export const ROOT = new TreeShape([], Int32Array.of(1, -1), 0, null, -1, 0);
+/**
+ * A node is the index of a key in this array; see `storeKey`. The word before it is the number of a shape that has the
+ * keys up to it, and one such word follows a shape's last key. A fork has the two words below before that.
+ */
+export const words = new Int32Array(MAX_WORDS);
+const NEXT_IN_BUCKET = -2;
+const FORKS_FROM = -3;
 
-const buckets: (TreeShape | null)[] = new Array(1 << SLOT_BITS).fill(null);
-/** The shape with which to start an object, by `guessSlot`. It is only a shortcut from the root. */
-export const guesses: TreeShape[] = new Array(1 << GUESS_BITS).fill(ROOT);
+/** Returns the first node for objects with `count` keys. */
+export function rootOf(count: number): number {
+  return 2 * count + 1;
+}
+
+// A root's key is too long to match.
+for (let count = 0; count <= MAX_KNOWN_KEYS; count++) words[rootOf(count)] = 2 ** 31 - 1;
+const ROOT_WORDS = rootOf(MAX_KNOWN_KEYS) + 1;
+
+const buckets = new Int32Array(1 << SLOT_BITS);
+/** The shapes with a key reader that objects are tried with first, by `guessSlot`. */
+const guesses: (TreeShape | null)[] = new Array(1 << GUESS_BITS).fill(null);
 /** The shapes that have the newest key reader of each guess slot. */
 const variants: Variant[][] = new Array(1 << GUESS_BITS).fill([]);
 const keyCopies = new Map<string, string>();
-let shapes: TreeShape[] = [];
+/** The first is that of the roots. */
+const shapes = [new TreeShape([])];
+let usedWords = ROOT_WORDS;
 let weight = 0;
 /** Whether a shape did not fit in this period. */
 let hasRefused = false;
+let isSweepDue = false;
+let openMessages = 0;
 let sightings = 0;
 
 /** The hashes of shapes that are not in the tree, each followed by its score. */
 const candidates = new Int32Array(2 << SLOT_BITS);
 
-function slotOf(hash: number): number {
-  return hash >>> (32 - SLOT_BITS);
-}
-
 /** Hashes an object's number of keys, and the first two bytes of its first key. */
-export function guessSlot(count: number, first: number, second: number): number {
+function guessSlot(count: number, first: number, second: number): number {
   return Math.imul((count << 16) | (first << 8) | second, 0x9e3779b1) >>> (32 - GUESS_BITS);
 }
 
-/** Returns the highest shape that starts with the first `length` keys of `shape`. All others descend from it. */
-function ownerOf(shape: TreeShape, length: number): TreeShape {
-  let owner = shape;
-  while (owner.forkAt >= length) owner = owner.parent!;
-  return owner;
+/** Returns the key reader to try for a plain object; see `guessSlot`. */
+export function guessReader(count: number, first: number, second: number): Reader | null {
+  const guess = guesses[guessSlot(count, first, second)]!;
+  return guess !== null && guess.count === count ? guess.keyReader : null;
 }
 
-/** Hashes the fork from `parent` at the key `index`, for objects with `count` keys. */
-function hashFork(parent: TreeShape, index: number, count: number, keyHash: number): number {
-  return mix(mix(parent.hash, (index << 16) | count), keyHash);
+/** Returns the node after one whose key has `size` bytes. */
+export function nodeAfter(node: number, size: number): number {
+  return node + wordsOfKey(size) + 1;
 }
 
-/** Returns a shape of `count` keys that starts like `shape`, but has the key at `p` as key `index`, at `words[w]`. */
-export function findFork(
-  shape: TreeShape,
-  index: number,
-  count: number,
-  w: number,
-  view: DataView,
-  p: number,
-  end: number,
-): TreeShape | null {
-  const owner = ownerOf(shape, index);
-  if (owner !== shape && isKeyAt(owner.words, w, view, p, end)) return owner;
+/** Returns a shape that starts with the keys before `node`. After the last key, that is the object's shape. */
+export function shapeAt(node: number): TreeShape {
+  return shapes[words[node - 1]!]!;
+}
+
+function bucketOf(node: number, view: DataView, p: number, size: number): number {
+  return Math.imul(node ^ hashKey(view, p, size), 0x9e3779b1) >>> (32 - SLOT_BITS);
+}
+
+/** Returns the node that has the key at `p` in place of that of `node`, or 0. */
+export function findFork(node: number, view: DataView, p: number, end: number): number {
   const size = keySizeAt(view, p, end);
-  if (size === 0) return null;
-  const hash = hashFork(owner, index, count, hashKey(view, p, size));
-  for (let fork = buckets[slotOf(hash)] as TreeShape | null; fork !== null; fork = fork.next) {
-    if (fork.hash !== hash || fork.parent !== owner || fork.forkAt !== index || fork.count !== count) continue;
-    if (isKeyAt(fork.words, w, view, p, end)) return fork;
-  }
-  return null;
+  let fork = size === 0 ? 0 : buckets[bucketOf(node, view, p, size)]!;
+  while (fork !== 0 && !(words[fork + FORKS_FROM] === node && isKeyAt(words, fork, view, p, end)))
+    fork = words[fork + NEXT_IN_BUCKET]!;
+  return fork;
 }
 
-/**
- * Counts an object whose shape is not in the tree, and returns whether to add that. Its first `length` keys are those of
- * `shape`, and `rest` is a hash of the others.
- */
-export function isFrequent(shape: TreeShape, length: number, rest: number): boolean {
-  const parent = ownerOf(shape, length);
-  const hash = mix(mix(parent.hash, length), rest);
+/** Counts an object that has left the tree at `node`, and returns whether to add its shape. `rest` hashes its other keys. */
+export function isFrequent(node: number, rest: number): boolean {
+  const hash = mix(mix(0, node), rest);
   sightings = (sightings + 1) % SIGHTINGS_PER_PERIOD;
   if (sightings === 0) candidates.fill(0);
   // Every shape that is frequent enough to enter the tree has been used by the end of a period.
-  if (sightings === 0 && hasRefused) sweep();
-  const at = 2 * slotOf(hash);
+  if (sightings === 0 && hasRefused) isSweepDue = true;
+  const at = 2 * (hash >>> (32 - SLOT_BITS));
   if (candidates[at] !== hash) {
     if (--candidates[at + 1]! > 0) return false;
     candidates[at] = hash;
@@ -149,41 +167,20 @@ export function isFrequent(shape: TreeShape, length: number, rest: number): bool
   }
   candidates[at + 1]! += SIGHTING_SCORE;
   // Each fork on the way to a rare shape is a cache miss, so a deeper shape must be more frequent.
-  if (candidates[at + 1]! < (SIGHTINGS * SIGHTING_SCORE) << Math.max(0, parent.depth - 1)) return false;
+  if (candidates[at + 1]! < (SIGHTINGS * SIGHTING_SCORE) << Math.max(0, shapeAt(node).depth - 1)) return false;
   candidates[at + 1] = -RETRY_SIGHTINGS * SIGHTING_SCORE;
   return true;
 }
 
 /** Returns the tree's shape with these keys, after adding it if necessary. Null if it does not fit. */
 export function addShape(keys: readonly unknown[]): TreeShape | null {
-  hasRefused = weight >= MAX_WEIGHT;
-  return !hasRefused && keys.length <= MAX_KNOWN_KEYS && keys.every(isShortKey) ? insert(keys) : null;
+  hasRefused ||= weight >= MAX_WEIGHT;
+  if (hasRefused || keys.length > MAX_KNOWN_KEYS || !keys.every(isShortKey)) return null;
+  return insert(keys, () => new TreeShape(keys.map(sharedCopyOf)));
 }
 
 function isShortKey(key: unknown): key is string {
   return typeof key === "string" && utf8Length(key) <= MAX_SHAPE_KEY_LENGTH && key.isWellFormed();
-}
-
-function insert(keys: readonly string[]): TreeShape | null {
-  const encoded = keys.map(encodeKey);
-  const words: number[] = [];
-  let [parent, forkAt] = [ROOT, -1];
-  for (const [index, key] of encoded.entries()) {
-    const [w, size] = [words.length, key.byteLength];
-    storeKey(words, w, key, 0, size);
-    if (forkAt >= 0 || isKeyAt(parent.words, w, key, 0, size)) continue;
-    const fork = findFork(parent, index, keys.length, w, key, 0, size);
-    if (fork === null) forkAt = index;
-    else parent = fork;
-  }
-  if (forkAt < 0) return parent;
-  const [first, forking] = [encoded[0]!, encoded[forkAt]!];
-  const hash = hashFork(parent, forkAt, keys.length, hashKey(forking, 0, forking.byteLength));
-  let others = 0;
-  for (let other = buckets[slotOf(hash)] as TreeShape | null; other !== null; other = other.next) others++;
-  if (others >= MAX_BUCKET_SHAPES || parent.depth >= MAX_DEPTH) return null;
-  const slot = guessSlot(keys.length, first.getUint8(0), first.byteLength > 1 ? first.getUint8(1) : 0);
-  return link(new TreeShape(keys.map(sharedCopyOf), new Int32Array(words), hash, parent, forkAt, slot));
 }
 
 /** A key may be a slice of a longer string, which the tree must not retain. Sharing the copies spares cache misses. */
@@ -192,32 +189,73 @@ function sharedCopyOf(key: string): string {
   return keyCopies.getOrInsert(copy, copy);
 }
 
-function link(shape: TreeShape): TreeShape {
-  shape.next = buckets[slotOf(shape.hash)]!;
-  buckets[slotOf(shape.hash)] = shape;
-  shapes.push(shape);
-  weight += 4 + shape.keys.length + (sizeOfKeys(shape.keys) >> 5);
+function insert(keys: readonly string[], create: () => TreeShape): TreeShape | null {
+  const encoded = keys.map(encodeKey);
+  const path: number[] = [];
+  let from = rootOf(keys.length);
+  for (const key of encoded) {
+    const found = isKeyAt(words, from, key, 0, key.byteLength) ? from : findFork(from, key, 0, key.byteLength);
+    if (found === 0) break;
+    path.push(from);
+    from = nodeAfter(found, key.byteLength);
+  }
+  const rest = encoded.slice(path.length);
+  if (rest.length === 0) return shapeAt(from);
+  const bucket = bucketOf(from, rest[0]!, 0, rest[0]!.byteLength);
+  let others = 0;
+  for (let other = buckets[bucket]!; other !== 0; other = words[other + NEXT_IN_BUCKET]!) others++;
+  const fork = usedWords - FORKS_FROM;
+  hasRefused ||= rest.reduce((node, key) => nodeAfter(node, key.byteLength), fork) > MAX_WORDS;
+  if (hasRefused || others >= MAX_BUCKET_FORKS || shapeAt(from).depth >= MAX_DEPTH) return null;
+
+  const shape = create();
+  const number = shapes.push(shape) - 1;
+  const [first] = encoded as [DataView];
+  shape.slot = guessSlot(keys.length, first.getUint8(0), first.byteLength > 1 ? first.getUint8(1) : 0);
+  shape.depth = shapeAt(from).depth + 1;
+  shape.path = path;
+  weight += weightOf(shape);
+  words.set([from, buckets[bucket]!, number], usedWords);
+  buckets[bucket] = usedWords = fork;
+  for (const key of rest) {
+    path.push(usedWords === fork ? from : usedWords);
+    storeKey(words, usedWords, key, 0, key.byteLength);
+    usedWords = nodeAfter(usedWords, key.byteLength);
+    words[usedWords - 1] = number;
+  }
   return shape;
 }
 
-/** Drops the shapes that neither were used since the last sweep nor lead to one that was. */
+function weightOf({ keys }: TreeShape): number {
+  return 4 + keys.length + (sizeOfKeys(keys) >> 5);
+}
+
+/** Call around each message. A sweep moves the nodes, so it waits until no decoder follows them. */
+export function openMessage(): void {
+  openMessages++;
+}
+
+export function closeMessage(): void {
+  if (--openMessages === 0 && isSweepDue) sweep();
+}
+
+/** Drops the shapes that were not used since the last sweep. */
 function sweep(): void {
-  const old = shapes;
-  for (const shape of old.toReversed()) if (shape.isUsed) shape.parent!.isUsed = true;
-  shapes = [];
+  const used = shapes.slice(1).filter(shape => shape.isUsed);
+  for (const shape of used) shape.isUsed = false;
+  isSweepDue = false;
+  if (used.reduce((sum, shape) => sum + weightOf(shape), 0) > weight * (1 - MIN_UNUSED_SHARE)) return;
+  shapes.length = 1;
+  usedWords = ROOT_WORDS;
   weight = 0;
   hasRefused = false;
-  buckets.fill(null);
+  buckets.fill(0);
+  guesses.fill(null);
   variants.fill([]);
   keyCopies.clear();
-  for (const shape of old) {
-    // A decoder may still be following a dropped shape, which stays correct.
-    shape.isDropped = !shape.isUsed;
-    shape.isUsed = false;
-    shape.next = null;
-    // A reader retains its variants, which must not retain older readers in turn.
-    if (shape.isDropped) shape.keyReader = null;
-    else link(shape);
+  for (const shape of used) {
+    // It may also serve a shape that is dropped.
+    shape.keyReader = null;
+    insert(shape.keys, () => shape);
   }
-  for (const [slot, guess] of guesses.entries()) if (guess.isDropped) guesses[slot] = ROOT;
 }

@@ -1,3 +1,4 @@
+import { RECORDS_EACH_STORE } from "../../runtime/collector/collector.ts";
 import { viewRange } from "../buffers/typed-array.ts";
 import { MAX_EXPANSION, STRING_NUMBERS } from "../wire/constants.ts";
 import type { MessageFormat } from "../wire/header.ts";
@@ -9,6 +10,10 @@ const PENDING = Symbol("not made yet");
 /** In `objects`, stands for the buffer of the preceding view, since reading `.buffer` allocates 300 bytes. */
 const LAZY_BUFFER = Symbol("the buffer of the view before");
 
+/** Limits of `emptied`. */
+const MAX_LOOPED = 24;
+const MAX_PREALLOCATED = 1024;
+
 /** Adds back references, repeated strings, out-of-band buffers and store refs to `Input`. */
 export abstract class BackReferenceReader extends Input {
   /** @internal The format of the current message. */
@@ -17,8 +22,8 @@ export abstract class BackReferenceReader extends Input {
   views: DecodedViews | null = null;
   /** Decoded objects by back-reference number; null if the message has no back references. */
   protected objects: unknown[] | null = null;
-  /** The strings by number, in format 2. The array is reused, because growing it costs more than emptying it. */
-  private readonly strings: string[] = [];
+  /** The strings by number, in format 2. */
+  private strings: string[] = [];
   private stringCount = 0;
   /** The total length of the strings that references have stood for. */
   private repeatedUnits = 0;
@@ -37,7 +42,7 @@ export abstract class BackReferenceReader extends Input {
 
   protected releaseStrings(): void {
     if (this.stringCount === 0) return;
-    this.strings.fill("", 0, this.stringCount);
+    this.strings = emptied(this.strings, this.stringCount, "");
     this.stringCount = this.repeatedUnits = 0;
   }
 
@@ -152,6 +157,14 @@ export abstract class BackReferenceReader extends Input {
     if (buffer.byteLength === buffer.buffer.byteLength) return this.track(buffer.buffer as ArrayBuffer);
     return this.track(new BufferSlice(buffer));
   }
+}
+
+/** Returns a scratch array for the next message, after this one has used `count` elements. A new one is young. */
+export function emptied<T>(array: T[], count: number, filler: T): T[] {
+  if (count > MAX_LOOPED && !RECORDS_EACH_STORE) return array.fill(filler, 0, count);
+  if (count > MAX_LOOPED) return new Array<T>(Math.min(2 * count, MAX_PREALLOCATED)).fill(filler, 0, 1);
+  for (let i = 0; i < count; i++) array[i] = filler;
+  return array;
 }
 
 /** An out-of-band buffer that is a slice of a larger ArrayBuffer, so that only views can be decoded from it. */

@@ -24,7 +24,7 @@ const MIN_WINDOW_USES = 2;
 const UNWINDOWED_STRINGS = 16;
 
 /** Copying an array of up to this size behind an existing DataView is cheaper than creating one for it. */
-const COPIED_BYTES = 4096;
+const COPIED_BYTES = 1 << 14;
 const LOOPED_BYTES = 16;
 const copy = new Uint8Array(COPIED_BYTES);
 const copyView = new DataView(copy.buffer);

@@ -31,6 +31,7 @@ function exposeCollector(): Collect {
 
 export const IS_DELAYED_BY_VIEWS: boolean = false;
 export const YOUNG_CLEARS_WEAK_REFS: boolean = false;
+export const RECORDS_EACH_STORE: boolean = true;
 
 export function heapSize(): number {
   return process.getBuiltinModule("node:v8").getHeapStatistics().used_heap_size;

@@ -9,6 +9,9 @@ export const IS_DELAYED_BY_VIEWS: boolean = true;
 /** Whether a young collection clears the WeakRefs of young objects. */
 export const YOUNG_CLEARS_WEAK_REFS: boolean = true;
 
+/** Whether storing a new object in an old array takes a call each time, and not only once per array and collection. */
+export const RECORDS_EACH_STORE: boolean = false;
+
 /** Like `collectAll`, for recently allocated objects only. */
 export function collectYoung(): void {
   edenGC();

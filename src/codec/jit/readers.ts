@@ -1,12 +1,12 @@
 import { areSparse } from "../types/property.ts";
 import * as c from "../wire/constants.ts";
-import { encodeKey, wordsOfKey } from "../wire/encoded-keys.ts";
+import { encodeKey } from "../wire/encoded-keys.ts";
 import { makeCode, quoteKeys } from "./code.ts";
 import type { Reader } from "./shape-code.ts";
 
-/** Until the engine has optimized it, a key reader is slower than the loop that all shapes share. */
-export const USES_BEFORE_KEY_READER = 2048;
-/** A longer key reader takes too long to be optimized, and gains little. */
+/** Until the engine has optimized it, a reader is slower than the loop that all shapes share. */
+export const USES_BEFORE_READER = 2048;
+/** A longer reader takes too long to be optimized, and gains little. */
 export const MAX_READER_KEYS = 32;
 /** Limits on the shapes that share one reader, and on the sum of their keys. */
 export const MAX_READER_SHAPES = 6;
@@ -14,7 +14,7 @@ const MAX_SHARED_KEYS = 48;
 
 /** A shape of the tree, with the `valueSource` for each value of one of its objects. */
 export interface Variant {
-  readonly shape: { readonly keys: readonly string[]; keyReader: Reader | null };
+  readonly shape: { readonly keys: readonly string[]; readonly path: readonly number[]; keyReader: Reader | null };
   readonly values: readonly string[];
 }
 
@@ -32,8 +32,8 @@ export function addKeyReader(shape: Variant["shape"], values: readonly unknown[]
   const variants = [...(fits ? others : []), { shape, values: values.map(valueSource) }];
   const nameOf = (variant: Variant) => `s${variants.indexOf(variant)}`;
 
-  /** The code for variants that have the same first `k` keys, which take `w` words. */
-  function branch(group: Variant[], k: number, w: number): string {
+  /** The code for variants that have the same first `k` keys. */
+  function branch(group: Variant[], k: number): string {
     const name = nameOf(group[0]!);
     if (k === count) {
       const properties = quoteKeys(group[0]!.shape.keys)!.map((key, i) => `${key}: v${i}`);
@@ -44,28 +44,37 @@ export function addKeyReader(shape: Variant["shape"], values: readonly unknown[]
       const size = encoded.byteLength;
       return `if (p + ${size} < end && ${matchSource(encoded)}) {
         p += ${size}; ${rest[0]!.values[k]}
-        ${branch(rest, k + 1, w + wordsOfKey(size))}
+        ${branch(rest, k + 1)}
       } else `;
     });
-    return `${cases.join("")}{ s = ${name}; k = ${k}; w = ${w}; }`;
+    return `${cases.join("")}{ node = ${group[0]!.shape.path[k]}; k = ${k}; }`;
   }
 
-  const names = shape.keys.map((_, k) => `v${k}`);
-  const reader = makeCode<Reader>(
+  const reader = compileReader(
     Object.fromEntries(variants.map(variant => [nameOf(variant), variant.shape])),
-    `return (d, n) => {
-      const view = d.dataView(), end = d.end;
-      let p = d.p, lead, size, s, k, w, ${names};
-      ${branch(variants, 0, 0)}
-      d.p = p;
-      return d.resume(s, [${names}], k, w, n);
-    };`,
+    count,
+    `${branch(variants, 0)} d.p = p; return d.resume(node, [${shape.keys.map((_, k) => `v${k}`)}], k, n);`,
   );
   for (const variant of variants) variant.shape.keyReader = reader;
   return variants;
 }
 
-/** Returns code that reads the value at `p` into the variable for key `k`, with shortcuts for values like `sample`. */
+/** Returns a reader of the values after a reference to a shape, with shortcuts for values like these. */
+export function valuesReader(keys: readonly string[], values: readonly unknown[]): Reader | null {
+  const quoted = quoteKeys(keys, MAX_READER_KEYS);
+  if (quoted === null || areSparse(keys)) return null;
+  const object = `{ ${quoted.map((key, k) => `${key}: v${k}`)} }`;
+  const reads = values.map((value, k) => `if (p >= end) { d.p = p; d.truncated(); } ${valueSource(value, k)}`);
+  return compileReader({}, keys.length, `${reads.join(" ")} d.p = p; return ${object};`);
+}
+
+function compileReader(variables: Record<string, unknown>, count: number, body: string): Reader | null {
+  const names = Array.from({ length: count }, (_, k) => `v${k}`);
+  const locals = `const view = d.dataView(), end = d.end; let p = d.p, lead, size, node, k, ${names};`;
+  return makeCode(variables, `return (d, n) => { ${locals} ${body} };`);
+}
+
+/** Returns code that reads the value at `p < end` into the variable for key `k`, with shortcuts for values like `sample`. */
 function valueSource(sample: unknown, k: number): string {
   const shortcuts = shortcutsFor(sample).map(
     ([test, size, value]) => `if (${test} && p + ${size} <= end) { v${k} = ${value}; p += ${size}; } else `,
@@ -79,8 +88,13 @@ type Shortcut = [test: string, size: number | string, value: string];
 function shortcutsFor(sample: unknown): Shortcut[] {
   if (sample === null) return [[`lead === ${c.NIL}`, 1, "null"]];
   if (typeof sample === "boolean") return [[`(lead | 1) === ${c.TRUE}`, 1, `lead === ${c.TRUE}`]];
-  if (typeof sample === "string" && sample.length < 32)
-    return [[`(size = lead ^ ${c.FIXSTR}) < 32`, "1 + size", "d.trackString(d.stringAt(p + 1, size))"]];
+  if (typeof sample === "string" && sample.length < 32) {
+    const repeated = `lead === ${c.FIXEXT1} && p + 1 < end && view.getUint8(p + 1) === ${c.EXT_REPEATED_STRING}`;
+    return [
+      [`(size = lead ^ ${c.FIXSTR}) < 32`, "1 + size", "d.trackString(d.stringAt(p + 1, size))"],
+      [repeated, 3, "d.repeatedString(view.getUint8(p + 2), p)"],
+    ];
+  }
   if (typeof sample === "string") {
     const test = `lead === ${c.STR8} && p + 1 < end`;
     return [[test, "2 + (size = view.getUint8(p + 1))", "d.trackString(d.stringAt(p + 2, size))"]];
