@@ -4,10 +4,12 @@ import type { ReadShape, ReadShapes } from "../shapes/read-shapes.ts";
 import * as tree from "../shapes/shape-tree.ts";
 import { BackReferenceReader, emptied } from "../tables/back-reference-reader.ts";
 import { isOrdinaryKeyAt, setProperty } from "../types/property.ts";
-import { FIXMAP, FIXSTR, NIL, STR8 } from "../wire/constants.ts";
+import { FIXSTR, STR8 } from "../wire/constants.ts";
 import { cachedKey, hashKey, isKeyAt, keySizeAt, mix } from "../wire/encoded-keys.ts";
 
 const { words } = tree;
+
+type Properties = Record<string, unknown>;
 
 /** A `target` of `followKeys`. */
 export const COMPOSITE = {};
@@ -36,38 +38,29 @@ export abstract class ObjectReader extends BackReferenceReader {
   protected readProperties(this: ObjectReader & ValueDecoder, count: number, depth: number): object {
     if (count === 0) return this.track({});
     if (count > MAX_KNOWN_KEYS) return this.readRest(this.track({}), tree.rootOf(0), 0, count, depth);
-    if (this.objects !== null) return this.readGraphObject(count, depth);
+    // In a graph, a value may refer to the object, and a deserializer may read the properties that it has so far.
+    if (this.objects !== null) return this.readPlain(tree.rootOf(count), count, 0, this.track({}), depth);
     const { bytes, p } = this;
     const reader = tree.guessReader(count, bytes[p]!, bytes[p + 1]!);
-    return reader === null ? this.readPlain(tree.rootOf(count), count, 0, depth) : reader(this, depth);
+    return reader === null ? this.readPlain(tree.rootOf(count), count, 0, null, depth) : reader(this, depth);
   }
 
   /** @internal Continues a plain object at its property `from`, after a key reader has read the earlier `values`. */
   resume(start: number, values: readonly unknown[], from: number, depth: number): object {
     for (let i = 0; i < from; i++) this.stack[this.height + i] = values[i];
-    return this.readPlain(start, values.length, from, depth);
+    return this.readPlain(start, values.length, from, null, depth);
   }
 
-  private readPlain(start: number, count: number, from: number, depth: number): object {
-    const node = this.followKeys(start, count, from, null, depth);
+  private readPlain(start: number, count: number, from: number, target: Properties | null, depth: number): object {
+    const node = this.followKeys(start, count, from, target, depth);
     const shape = tree.shapeAt(node);
     const { followed, stack, height } = this;
     if (followed < count)
-      return this.readRest(plainObject(shape.keys, stack, height, followed), node, followed, count, depth);
+      return this.readRest(target ?? plainObject(shape.keys, stack, height, followed), node, followed, count, depth);
     this.shapes?.add(shape.plain);
-    shape.countUse(stack, height);
-    return shape.create(stack, height);
-  }
-
-  /** In a graph, a value may refer to the object, and a deserializer may read the properties that it has so far. */
-  private readGraphObject(count: number, depth: number): object {
-    const object = this.track<Record<string, unknown>>({});
-    const node = this.followKeys(tree.rootOf(count), count, 0, object, depth);
-    if (this.followed < count) return this.readRest(object, node, this.followed, count, depth);
-    const shape = tree.shapeAt(node);
-    this.shapes?.add(shape.plain);
-    shape.isUsed = true;
-    return object;
+    if (target === null) shape.countUse(stack, height);
+    else shape.isUsed = true;
+    return target ?? shape.create(stack, height);
   }
 
   /**
@@ -77,49 +70,28 @@ export abstract class ObjectReader extends BackReferenceReader {
    * @param start the node after the first `from` keys, which have been read
    * @param target an object that gets each property at once; or `COMPOSITE`, whose keys count as strings of the message
    */
-  protected followKeys(
-    start: number,
-    count: number,
-    from: number,
-    target: Record<string, unknown> | null,
-    depth: number,
-  ): number {
+  protected followKeys(start: number, count: number, from: number, target: Properties | null, depth: number): number {
     const view = this.dataView();
     const { end, stack, height } = this;
     if (height + count > this.maxHeight) this.maxHeight = height + count;
     let node = start;
-    let { p } = this;
     let i = from;
     for (; i < count; i++) {
+      const { p } = this;
       if (!isKeyAt(words, node, view, p, end)) {
         const fork = tree.findFork(node, view, p, end);
         if (fork === 0) break;
         node = fork;
       }
       const keySize = words[node]!;
-      p += keySize;
+      this.p = p + keySize;
       node = tree.nodeAfter(node, keySize);
       if (target === COMPOSITE) this.trackString(tree.shapeAt(node).keys[i]!);
-      // Small integers and strings of up to 255 bytes are read here. At the end of the message, `read` decides.
-      const lead = p + 1 < end ? view.getUint8(p) : NIL;
-      const text = lead === STR8 ? p + 2 : p + 1;
-      const size = lead === STR8 ? view.getUint8(p + 1) : lead ^ FIXSTR;
-      let value: unknown = lead;
-      if (lead < FIXMAP) {
-        p++;
-      } else if ((size < 32 || lead === STR8) && text + size <= end) {
-        value = this.trackString(this.stringAt(text, size));
-        p = text + size;
-      } else {
-        this.p = p;
-        this.height = height + i;
-        value = this.read(depth);
-        p = this.p;
-      }
+      this.height = height + i;
+      const value = this.readElement(depth);
       stack[height + i] = value;
       if (target !== null && target !== COMPOSITE) setProperty(target, tree.shapeAt(node).keys[i]!, value);
     }
-    this.p = p;
     this.height = height;
     this.followed = i;
     return node;
@@ -133,7 +105,7 @@ export abstract class ObjectReader extends BackReferenceReader {
   }
 
   /** Reads the properties from the index `from`. `object` has the earlier ones, whose keys lead to `node`. */
-  private readRest(object: Record<string, unknown>, node: number, from: number, count: number, depth: number): object {
+  private readRest(object: Properties, node: number, from: number, count: number, depth: number): object {
     const keys = this.shapes === null ? null : tree.shapeAt(node).keys.slice(0, from);
     // The keys of a large dictionary would evict each other from the cache.
     const isSmall = count <= MAX_KNOWN_KEYS;
@@ -166,7 +138,7 @@ export abstract class ObjectReader extends BackReferenceReader {
   }
 
   /** Reads the rest of a map that has a non-string key, as other MessagePack libraries may write, into a Map. */
-  private readMixedKeyMap(partial: Record<string, unknown>, count: number, depth: number): Map<unknown, unknown> {
+  private readMixedKeyMap(partial: Properties, count: number, depth: number): Map<unknown, unknown> {
     const map = new Map<unknown, unknown>(Object.entries(partial));
     for (let i = 0; i < count; i++) map.set(this.read(depth), this.read(depth));
     return map;
@@ -212,7 +184,7 @@ export abstract class ObjectReader extends BackReferenceReader {
     }
     if (code === null) this.countReference(shape);
     else code.countGraphReference();
-    const object = this.track<Record<string, unknown>>({});
+    const object = this.track<Properties>({});
     for (let i = 0; i < count; i++) setProperty(object, keys[i]!, this.read(depth));
     return object;
   }

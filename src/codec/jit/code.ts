@@ -1,5 +1,3 @@
-import { FIXSTR } from "../wire/constants.ts";
-
 /** Limits on the objects that get generated code. With more or longer keys, the code would be large and gain little. */
 export const MAX_KEYS = 64;
 const MAX_KEY_LENGTH = 100;
@@ -25,11 +23,4 @@ export function makeCode<T>(variables: Readonly<Record<string, unknown>>, body: 
     canCompile = false;
     return null;
   }
-}
-
-/** Encodes a string as a MessagePack fixstr. Returns null if it is not ASCII, or too long. */
-export function encodeFixstr(text: string): number[] | null {
-  if (text.length > 31) return null;
-  const bytes = Buffer.from(text, "utf8");
-  return bytes.length === text.length ? [FIXSTR | text.length, ...bytes] : null;
 }

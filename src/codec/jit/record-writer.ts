@@ -2,7 +2,7 @@ import { hasNoExtraKeys, sizeIn, summaryOf } from "../../runtime/values/object-s
 import type { ValueEncoder } from "../context.ts";
 import { BUILTIN, ordinarySize } from "../registry/builtin-objects.ts";
 import * as c from "../wire/constants.ts";
-import { encodeFixstr, makeCode, quoteKeys } from "./code.ts";
+import { makeCode, quoteKeys } from "./code.ts";
 
 /** Objects whose `shallowSizeOf` exceeds this are treated as dictionaries without listing their keys first. */
 export const MAX_RECORD_SIZE = 640;
@@ -128,8 +128,8 @@ function writeProperty(quotedKey: string, k: number, callsSite: boolean): string
 
 /** Returns statements that write the bytes of `header`, and then a key. */
 function writeKey(header: readonly number[], key: string, quotedKey: string): string {
-  const bytes = encodeFixstr(key);
-  if (bytes !== null) return writeBytes([...header, ...bytes]);
+  const bytes = Buffer.from(key);
+  if (bytes.length === key.length && key.length < 32) return writeBytes([...header, c.FIXSTR | key.length, ...bytes]);
   return `${writeBytes(header)} p = encoder.writeString(${quotedKey}, p);`;
 }
 

@@ -230,13 +230,10 @@ function weightOf({ keys }: TreeShape): number {
   return 4 + keys.length + (sizeOfKeys(keys) >> 5);
 }
 
-/** Call around each message. A sweep moves the nodes, so it waits until no decoder follows them. */
-export function openMessage(): void {
-  openMessages++;
-}
-
-export function closeMessage(): void {
-  if (--openMessages === 0 && isSweepDue) sweep();
+/** Call before and after each message. A sweep moves the nodes, so it waits until no decoder follows them. */
+export function countOpenMessages(change: 1 | -1): void {
+  openMessages += change;
+  if (isSweepDue && openMessages === 0) sweep();
 }
 
 /** Drops the shapes that were not used since the last sweep. */

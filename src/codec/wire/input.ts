@@ -2,7 +2,7 @@ import { MAX_ARRAY_LENGTH } from "../../runtime/values/object-size.ts";
 import * as c from "./constants.ts";
 import { lastWord, mix } from "./encoded-keys.ts";
 import { DecodeError } from "./errors.ts";
-import { latin1Slice, readUtf8, textProblem } from "./text.ts";
+import { latin1Slice, readText, textProblem } from "./text.ts";
 
 /** Short strings are sliced from one decoded run of this many bytes, the window. Each slice keeps it in memory. */
 const WINDOW_BYTES = 1024;
@@ -327,7 +327,7 @@ export abstract class Input {
   }
 
   private readUnicode(p: number, end: number): string {
-    return readUtf8(this.bytes, p, end) ?? this.fail(textProblem(end - p), p);
+    return readText(this.bytes, p, end) ?? this.fail(textProblem(end - p), p);
   }
 
   /**

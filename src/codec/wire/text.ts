@@ -17,9 +17,6 @@ export function utf8Length(text: string): number {
   return Buffer.byteLength(text, "utf8");
 }
 
-/** Up to this size a loop checks for ASCII; longer strings go straight to the native decoder. */
-const SCANNED_BYTES = 48;
-
 export const TOO_LONG = `a string of more than ${MAX_STRING_LENGTH} characters, which is this runtime's limit`;
 
 /** Explains why `readText` returned null for this many bytes. */
@@ -29,16 +26,6 @@ export function textProblem(size: number): string {
 
 /** Decodes bytes `[start, end)`. Returns null if they are not valid UTF-8. */
 export function readText(bytes: Uint8Array, start: number, end: number): string | null {
-  if (end - start <= SCANNED_BYTES) {
-    let union = 0;
-    for (let i = start; i < end; i++) union |= bytes[i]!;
-    if (union < 0x80) return latin1Slice.call(bytes, start, end);
-  }
-  return readUtf8(bytes, start, end);
-}
-
-/** Like `readText`, for bytes that are long or known not to be ASCII. */
-export function readUtf8(bytes: Uint8Array, start: number, end: number): string | null {
   // `utf8Slice` rejects more bytes than the maximum string length, even if they would decode to a shorter string.
   if (end - start > MAX_STRING_LENGTH) return readStrictly(bytes, start, end);
   const text = utf8Slice.call(bytes, start, end);
