@@ -12,7 +12,7 @@ const LAZY_BUFFER = Symbol("the buffer of the view before");
 
 /** Limits of `emptied`. */
 const MAX_LOOPED = 24;
-const MAX_PREALLOCATED = 1024;
+const MAX_REPLACED = 512;
 
 /** Adds back references, repeated strings, out-of-band buffers and store refs to `Input`. */
 export abstract class BackReferenceReader extends Input {
@@ -161,8 +161,8 @@ export abstract class BackReferenceReader extends Input {
 
 /** Returns a scratch array for the next message, after this one has used `count` elements. A new one is young. */
 export function emptied<T>(array: T[], count: number, filler: T): T[] {
-  if (count > MAX_LOOPED && !RECORDS_EACH_STORE) return array.fill(filler, 0, count);
-  if (count > MAX_LOOPED) return new Array<T>(Math.min(2 * count, MAX_PREALLOCATED)).fill(filler, 0, 1);
+  if (count > (RECORDS_EACH_STORE ? MAX_REPLACED : MAX_LOOPED)) return array.fill(filler, 0, count);
+  if (count > MAX_LOOPED) return new Array<T>(2 * count).fill(filler, 0, 1);
   for (let i = 0; i < count; i++) array[i] = filler;
   return array;
 }
