@@ -206,6 +206,27 @@ describe.each(FORMS)("%s", (form, update, limitMs) => {
   });
 
   test.each([
+    [40, 20],
+    [200, TURN_MS.maxSlice],
+  ])("after a wait of %d ms, updates share a turn for %d ms", async (waitMs, sliceMs) => {
+    using script = new Script();
+    await script.collide(0.125);
+    const drawnAt = new Map<number, number>();
+    script.isNext = ({ ticket, atMs }) => ticket !== 0 && atMs >= drawnAt.getOrInsert(ticket, atMs) + waitMs;
+    const tickets: number[] = [];
+    const change = () => {
+      script.block(0.125);
+      return tickets.push(script.polls.at(-1)!.ticket);
+    };
+    const run = async () => {
+      for (let i = 0; i < 16 * sliceMs + 1; i++) await update(script.store, change);
+    };
+    await script.settle(run());
+    const counts = Object.values(Object.groupBy(tickets, ticket => ticket)).map(group => group!.length);
+    expect(counts.at(-2)).toBe(8 * sliceMs);
+  });
+
+  test.each([
     ["its time is up", limitMs / 20, 20],
     ["it has lost ten attempts in its own turn", limitMs, 11],
   ])("gives up only when %s", async (_, attemptMs, attempts) => {

@@ -40,6 +40,8 @@ export class Turn implements Disposable {
   #contention: Contention | undefined;
   /** 0 unless this update is in the core's queue. */
   #ticket = 0;
+  /** When it drew that ticket, unless it has inherited it. */
+  #enqueuedAt = Infinity;
   /** 0 until the ticket has had its turn. */
   #sliceEnd = 0;
   /** 0 between attempts. */
@@ -83,7 +85,9 @@ export class Turn implements Disposable {
   begin(): void {
     this.#attemptAt = now();
     this.expectsBatch = false;
-    if (this.#ticket !== 0) this.#sliceEnd ||= this.#attemptAt + TURN_MS.slice;
+    if (this.#ticket === 0 || this.#sliceEnd !== 0) return;
+    const waitedMs = this.#attemptAt - this.#enqueuedAt;
+    this.#sliceEnd = this.#attemptAt + Math.min(Math.max(TURN_MS.slice, waitedMs / 2), TURN_MS.maxSlice);
   }
 
   /** Call before the function. */
@@ -187,7 +191,9 @@ export class Turn implements Disposable {
 
   #enqueue(): void {
     const { segment } = this.#deps;
-    this.#ticket ||= segment.check(segment.core.plasmid_turn_ticket(segment.at));
+    if (this.#ticket !== 0) return;
+    this.#ticket = segment.check(segment.core.plasmid_turn_ticket(segment.at));
+    this.#enqueuedAt = now();
   }
 
   #isNext(blockMs: number, minHoldMs = 0): boolean {
