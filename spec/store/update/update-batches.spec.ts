@@ -220,6 +220,8 @@ test("the copy that a function gets is what the store would return", () => {
   for (const value of [
     JSON.parse('{"__proto__":{"a":[1]}}'),
     [shared, shared],
+    ...[new Date(Number.NaN), new Map([[shared, shared]]), new Set([shared, undefined])].map(value => [value, value]),
+    [new Date(Number.NaN), new Map([[{ key: 1 }, new Set([[1], -0])]])],
     { rows: Array.from({ length: 2000 }, (_, i) => (i % 1999 === 0 ? shared : { i })) },
     Object.assign([], { 0: 1, 2: undefined }),
     { [Symbol.for("key")]: 1, value: Symbol.for("value") },
@@ -234,13 +236,25 @@ test("the copy that a function gets is what the store would return", () => {
     ...[[], new Date(), new Map(), new Uint8Array(1)].map(value => Object.assign(value, { extra: 1 })),
   ])
     for (const identity of [true, false]) isExact(value, identity);
-  for (const member of [Object.setPrototypeOf(new Map([[1, 2]]), Object.prototype), () => 1, Symbol()])
+  for (const member of [
+    Object.setPrototypeOf(new Map([[1, 2]]), Object.prototype),
+    Object.create(Map.prototype),
+    () => 1,
+    Symbol(),
+  ])
     expect(() => store.internals.codec.copy([{ member }], true, Infinity)).toThrow(EncodeError);
 });
 
 test("the copy of plain data shares no object with it, except for collections", () => {
-  const value = { rows: [{ tags: ["a"] }], map: SharedMap.from({ a: 1 }) };
+  const value = { rows: [{ tags: new Set([new Date(1)]) }], map: SharedMap.from({ a: 1 }) };
   const copy = freshStore().internals.codec.copy(value, undefined, Infinity)!.value as typeof value;
-  const parts = (root: typeof value) => [root, root.rows, root.rows[0], root.rows[0]!.tags, root.map];
-  expect(parts(copy).map((part, i) => part === parts(value)[i])).toEqual([false, false, false, false, true]);
+  const parts = (root: typeof value) => [
+    root,
+    root.rows,
+    root.rows[0],
+    root.rows[0]!.tags,
+    ...root.rows[0]!.tags,
+    root.map,
+  ];
+  expect(parts(copy).map((part, i) => part === parts(value)[i])).toEqual([false, false, false, false, false, true]);
 });
