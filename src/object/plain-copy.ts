@@ -7,7 +7,7 @@ import { Memo } from "../codec/tables/memo.ts";
 import { map, set } from "../codec/types/collections.ts";
 import { date, EngineDate, getTime } from "../codec/types/date.ts";
 import { MAX_RECURSION } from "../codec/wire/constants.ts";
-import { RECREATE } from "../codec/wire/parts.ts";
+import { type Recreatable, SHALLOW_COPY } from "../codec/wire/parts.ts";
 import { sizeIn, summaryOf } from "../runtime/values/object-size.ts";
 
 /** The result for a value that only the codec can copy or reject. */
@@ -59,13 +59,13 @@ function copyOfArray(array: readonly unknown[], levels: number, seen: Memo): unk
 }
 
 function copyOfOther(value: object, levels: number, seen: Memo): unknown {
-  // A SharedMap or SharedSet is immutable.
-  if (RECREATE in value) return value;
+  if (seen.add(value) >= 0) return NOT_PLAIN;
+  const shallow = (value as Recreatable)[SHALLOW_COPY]?.();
+  if (shallow !== undefined) return shallow;
   const prototype = Object.getPrototypeOf(value) as object;
   const type = [date, map, set].find(({ prototypes }) => prototypes[0] === prototype);
   if (type === undefined || !type.isInstance!(value) || !type.isBare!(value) || isSerialized(prototype))
     return NOT_PLAIN;
-  if (seen.add(value) >= 0) return NOT_PLAIN;
   if (type === date) return new EngineDate(getTime.call(value));
   const members = copyOfArray(type.contents(value as never)!, levels, seen);
   if (members === NOT_PLAIN) return NOT_PLAIN;

@@ -21,8 +21,8 @@ export const TURN_MS = {
   /** Updates of one Store that follow each other closely share a turn for this long. It also limits a batch. */
   slice: 10,
   /**
-   * A slice lasts half as long as the wait for it, up to this limit. So it grows only among several busy updaters, which
-   * would otherwise lose a fifth of their time to handovers.
+   * A slice lasts half as long as the wait for it, up to this limit. Several busy updaters would otherwise lose a fifth
+   * of their time to handovers.
    */
   maxSlice: 30,
   /** About what it costs to hand a turn to another process. */

@@ -134,6 +134,19 @@ test("only the update whose value cannot be stored fails", async () => {
   ).toEqual([4, 5, 6, "full"]);
 });
 
+test("a collection that cannot be stored fails its own update, even if the next one replaces it", async () => {
+  const store = freshStore();
+  const rows = SharedMap.from(Array.from({ length: 50_000 }, (_, i) => [i, i] as const));
+  const lease = store.lease<SharedMap>(store.put(rows));
+  const released = [lease.value, lease.value.with([[0, 1]])];
+  lease.release();
+  const replace = () => SharedMap.from({ a: 1 });
+  for (const bad of [new Proxy(rows, {}), Object.create(rows), ...released]) {
+    const { results } = await updateAll(store, [replace, () => bad, replace]);
+    expect(results.map(result => result instanceof Error)).toEqual([false, true, false]);
+  }
+});
+
 test("a batch that loses runs again, and reports no error that was based on it", async () => {
   const store = freshStore();
   let hasRaced = false;
@@ -245,7 +258,7 @@ test("the copy that a function gets is what the store would return", () => {
     expect(() => store.internals.codec.copy([{ member }], true, Infinity)).toThrow(EncodeError);
 });
 
-test("the copy of plain data shares no object with it, except for collections", () => {
+test("the copy of plain data shares no object with it", () => {
   const value = { rows: [{ tags: new Set([new Date(1)]) }], map: SharedMap.from({ a: 1 }) };
   const copy = freshStore().internals.codec.copy(value, undefined, Infinity)!.value as typeof value;
   const parts = (root: typeof value) => [
@@ -256,5 +269,5 @@ test("the copy of plain data shares no object with it, except for collections", 
     ...root.rows[0]!.tags,
     root.map,
   ];
-  expect(parts(copy).map((part, i) => part === parts(value)[i])).toEqual([false, false, false, false, false, true]);
+  expect(parts(copy).map((part, i) => part === parts(value)[i])).toEqual(Array(6).fill(false));
 });

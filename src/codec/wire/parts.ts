@@ -129,6 +129,10 @@ export const MIN_LEASED_PART_BYTES: number = 1 << 20;
  */
 export const RECREATE: unique symbol = Symbol("recreate");
 
+/** Key of a method of the same values, which returns a copy that shares their memory, or undefined for a Proxy. */
+export const SHALLOW_COPY: unique symbol = Symbol("shallow copy");
+
 export interface Recreatable {
   [RECREATE]?(old: unknown): (() => unknown) | undefined;
+  [SHALLOW_COPY]?(): object | undefined;
 }

@@ -135,7 +135,7 @@ export class Stack {
 
   /** @throws if a table's memory has been released */
   checkMemory(): void {
-    for (const table of this.tables) table.checkMemory();
+    for (const table of this.builtTables) table.checkMemory();
   }
 
   /** @throws DecodeError, unless the reason is that its memory was released */
