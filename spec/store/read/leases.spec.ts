@@ -156,7 +156,8 @@ test(`${scaled("50,000", "10^6")} leases that are taken and released leak no mem
   const { tokens } = store.stats();
   // A call processes a limited number of the views that a collection has released.
   const settle = () => (ON_BUN ? Bun.gc(true) : collected(() => store.stats().tokens === tokens));
-  cycle(cycles / 10);
+  // The first long burst raises the allocator's peak by up to 110 MiB on Node.js, which later ones reuse.
+  cycle(Math.min(cycles, 100_000));
   await settle();
   const before = { ...store.stats(), rss: process.memoryUsage.rss() };
   cycle(cycles);
