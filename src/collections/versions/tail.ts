@@ -1,5 +1,5 @@
-// Changes a few entries of a version by rewriting its tail. A layer and a merge would give the same table, but their builders
-// and typed arrays cost several times as much as all the rest of an update.
+// Changes a few entries of a version by rewriting its tail. A layer and a merge would give the same table, but their
+// builders and typed arrays cost several times as much as all the rest of an update.
 
 import { runSteps } from "../../base/async/steps.ts";
 import { MIN_LEASED_PART_BYTES } from "../../codec/wire/parts.ts";
