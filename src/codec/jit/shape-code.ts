@@ -12,10 +12,11 @@ export const USES_BEFORE_GRAPH_READER = 200;
 export type Reader = (decoder: ValueDecoder, depth: number) => object;
 
 /** Creates the objects of one shape, with generated code once that is frequent. All messages share it. */
-export class ShapeCode {
+export abstract class ShapeCode {
   /** Cleared by the tree of shapes, to find those that it can drop. */
   isUsed = false;
-  /** Reads the values after a reference to this shape into a plain object, in a message with back references. */
+  /** Read the values after a reference to this shape into a plain object, without and with back references. */
+  reader: Reader | null = null;
   graphReader: Reader | null = null;
   private uses = 0;
   private canCompile = true;
@@ -44,6 +45,9 @@ export class ShapeCode {
     this.assign?.(object, values);
     return this.assign !== null;
   }
+
+  /** Counts a reference that was read without `reader`. Its values start at the index `first`. */
+  abstract countReference(values: readonly unknown[], first: number): void;
 
   /** Counts a reference that was read without `graphReader`. */
   countGraphReference(): void {

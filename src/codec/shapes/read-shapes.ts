@@ -1,8 +1,8 @@
 import type { Composite } from "../extension.ts";
+import type { ShapeCode } from "../jit/shape-code.ts";
 import * as c from "../wire/constants.ts";
 import type { Input } from "../wire/input.ts";
 import { definesShape, isReferable } from "./keys.ts";
-import type { TreeShape } from "./shape-tree.ts";
 
 /** A shape that a message has defined. Messages share those of the tree of shapes. */
 export class ReadShape {
@@ -22,7 +22,7 @@ export class ReadShape {
     readonly keys: readonly string[],
     readonly type: Composite | null,
     readonly head: readonly unknown[],
-    public code: TreeShape | null,
+    public code: ShapeCode | null,
   ) {
     this.count = keys.length;
   }

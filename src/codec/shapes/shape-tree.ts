@@ -43,13 +43,10 @@ let slowReads = 0;
 export class TreeShape extends ShapeCode {
   /** The entry for a message's table of shapes, if the object is plain. */
   readonly plain: ReadShape = new ReadShape(this.keys, null, [], this);
-  /** Reads the values after a reference to this shape into a plain object, in a message without back references. */
-  reader: Reader | null = null;
   private followed = 0;
   private referred = 0;
   /** Reads the properties of a plain object that probably has these keys. */
   keyReader: Reader | null = null;
-  readonly count: number = this.keys.length;
   /** The number of forks on its path, and its `guessSlot`. */
   depth = 0;
   slot = 0;
@@ -63,15 +60,14 @@ export class TreeShape extends ShapeCode {
     slowReads++;
     if ((++this.followed & (USES_PER_GUESS - 1)) !== 0) return;
     if (this.keyReader === null && this.deservesReader(this.followed))
-      variants[this.slot] = addKeyReader(this, values.slice(first, first + this.count), variants[this.slot]!);
+      variants[this.slot] = addKeyReader(this, values.slice(first, first + this.keys.length), variants[this.slot]!);
     guesses[this.slot] = this.keyReader === null ? null : this;
   }
 
-  /** Like `countUse`, for a reference that was read without `reader`. */
   countReference(values: readonly unknown[], first: number): void {
     slowReads++;
     if (this.deservesReader(++this.referred))
-      this.reader ??= valuesReader(this.keys, values.slice(first, first + this.count));
+      this.reader ??= valuesReader(this.keys, values.slice(first, first + this.keys.length));
   }
 
   private deservesReader(uses: number): boolean {
@@ -126,7 +122,7 @@ function guessSlot(count: number, first: number, second: number): number {
 /** Returns the key reader to try for a plain object; see `guessSlot`. */
 export function guessReader(count: number, first: number, second: number): Reader | null {
   const guess = guesses[guessSlot(count, first, second)]!;
-  return guess !== null && guess.count === count ? guess.keyReader : null;
+  return guess !== null && guess.plain.count === count ? guess.keyReader : null;
 }
 
 /** Returns the node after one whose key has `size` bytes. */
