@@ -17,7 +17,6 @@ import { readList } from "./packed/list.ts";
 import { compositeOf, readerByCode } from "./registry/by-code.ts";
 import { namedConstant } from "./registry/own-constants.ts";
 import { type ReadShape, ReadShapes } from "./shapes/read-shapes.ts";
-import { countOpenMessages } from "./shapes/shape-tree.ts";
 import { BufferSlice } from "./tables/back-reference-reader.ts";
 import { allowSlots, detectFrozenPrototype } from "./types/property.ts";
 import { readWideText } from "./types/scalars.ts";
@@ -157,7 +156,6 @@ export class Decoder extends CompositeReader {
     this.buffers = buffers;
     this.references = references;
     let copied: object | undefined;
-    countOpenMessages(1);
     try {
       if (source[start]! >= c.EXT8 && source[start]! <= c.EXT32) this.readHeader();
       const value = this.read(0);
@@ -172,11 +170,10 @@ export class Decoder extends CompositeReader {
       this.shapes = null;
       this.exported = null;
       this.releaseStrings();
-      this.releaseValues();
+      if (this.maxHeight >= 0) this.releaseValues();
       this.releaseCopy();
       this.buffers = null;
       this.references = null;
-      countOpenMessages(-1);
     }
     return this.decodeAgain(copied, source, start, end, buffers, references);
   }

@@ -7,8 +7,6 @@ import { isOrdinaryKeyAt, setProperty } from "../types/property.ts";
 import { FIXSTR, STR8 } from "../wire/constants.ts";
 import { cachedKey, hashKey, isKeyAt, keySizeAt, mix } from "../wire/encoded-keys.ts";
 
-const { words } = tree;
-
 type Properties = Record<string, unknown>;
 
 /** A `target` of `followKeys`. */
@@ -27,7 +25,8 @@ export abstract class ObjectReader extends BackReferenceReader {
   /** The values of the objects that are being read, which take `height` elements. That spares each object an array. */
   protected stack: unknown[] = new Array(1).fill(null);
   protected height = 0;
-  private maxHeight = 0;
+  /** -1 until the message uses the tree. */
+  protected maxHeight = -1;
 
   /** @internal */
   abstract read(depth: number): unknown;
@@ -40,6 +39,7 @@ export abstract class ObjectReader extends BackReferenceReader {
     if (count > MAX_KNOWN_KEYS) return this.readRest(this.track({}), tree.rootOf(0), 0, count, depth);
     // In a graph, a value may refer to the object, and a deserializer may read the properties that it has so far.
     if (this.objects !== null) return this.readPlain(tree.rootOf(count), count, 0, this.track({}), depth);
+    if (this.maxHeight < 0) this.reserveValues(0);
     const { bytes, p } = this;
     const reader = tree.guessReader(count, bytes[p]!, bytes[p + 1]!);
     return reader === null ? this.readPlain(tree.rootOf(count), count, 0, null, depth) : reader(this, depth);
@@ -67,41 +67,44 @@ export abstract class ObjectReader extends BackReferenceReader {
    * Reads up to `count` properties, as long as the tree has their keys, and returns the node after those.
    * The values are on `stack` from `height`, until the next read.
    *
-   * @param start the node after the first `from` keys, which have been read
+   * @param node the one after the first `index` keys, which have been read
    * @param target an object that gets each property at once; or `COMPOSITE`, whose keys count as strings of the message
    */
-  protected followKeys(start: number, count: number, from: number, target: Properties | null, depth: number): number {
+  protected followKeys(node: number, count: number, index: number, target: Properties | null, depth: number): number {
     const view = this.dataView();
     const { end, stack, height } = this;
-    if (height + count > this.maxHeight) this.maxHeight = height + count;
-    let node = start;
-    let i = from;
-    for (; i < count; i++) {
+    if (height + count > this.maxHeight) this.reserveValues(count);
+    for (; index < count; index++) {
       const { p } = this;
-      if (!isKeyAt(words, node, view, p, end)) {
+      if (!isKeyAt(tree.words, node, view, p, end)) {
         const fork = tree.findFork(node, view, p, end);
         if (fork === 0) break;
         node = fork;
       }
-      const keySize = words[node]!;
+      const keySize = tree.words[node]!;
       this.p = p + keySize;
       node = tree.nodeAfter(node, keySize);
-      if (target === COMPOSITE) this.trackString(tree.shapeAt(node).keys[i]!);
-      this.height = height + i;
+      if (target === COMPOSITE) this.trackString(tree.shapeAt(node).keys[index]!);
+      this.height = height + index;
       const value = this.readElement(depth);
-      stack[height + i] = value;
-      if (target !== null && target !== COMPOSITE) setProperty(target, tree.shapeAt(node).keys[i]!, value);
+      stack[height + index] = value;
+      if (target !== null && target !== COMPOSITE) setProperty(target, tree.shapeAt(node).keys[index]!, value);
     }
     this.height = height;
-    this.followed = i;
+    this.followed = index;
     return node;
   }
 
-  /** Call at the end of each message. */
+  private reserveValues(count: number): void {
+    if (this.maxHeight < 0) tree.countOpenMessages(1);
+    this.maxHeight = this.height + count;
+  }
+
   protected releaseValues(): void {
-    if (this.maxHeight === 0) return;
     this.stack = emptied(this.stack, this.maxHeight, null);
-    this.height = this.maxHeight = 0;
+    this.height = 0;
+    this.maxHeight = -1;
+    tree.countOpenMessages(-1);
   }
 
   /** Reads the properties from the index `from`. `object` has the earlier ones, whose keys lead to `node`. */
@@ -173,7 +176,7 @@ export abstract class ObjectReader extends BackReferenceReader {
     const { keys, count, code } = shape;
     if (code !== null && this.objects === null) {
       const { stack, height } = this;
-      if (height + count > this.maxHeight) this.maxHeight = height + count;
+      if (height + count > this.maxHeight) this.reserveValues(count);
       for (let at = height; at < height + count; at++) {
         this.height = at;
         stack[at] = this.readElement(depth);

@@ -226,7 +226,7 @@ function weightOf({ keys }: TreeShape): number {
   return 4 + keys.length + (sizeOfKeys(keys) >> 5);
 }
 
-/** Call before and after each message. A sweep moves the nodes, so it waits until no decoder follows them. */
+/** Counts the messages that follow the tree. A sweep moves the nodes, so it waits until there is none. */
 export function countOpenMessages(change: 1 | -1): void {
   openMessages += change;
   if (isSweepDue && openMessages === 0) sweep();
