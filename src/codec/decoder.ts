@@ -64,6 +64,9 @@ export const DECODER_OPTION_NAMES = new OptionNames<DecoderOptions>("Decoder", {
   automaticNames: "boolean",
 });
 
+/** The messages that this thread is reading. A deserializer may decode another. */
+let openMessages = 0;
+
 /**
  * Decodes many messages with the same options. An error in one message does not affect the next.
  *
@@ -156,6 +159,7 @@ export class Decoder extends CompositeReader {
     this.buffers = buffers;
     this.references = references;
     let copied: object | undefined;
+    openMessages++;
     try {
       if (source[start]! >= c.EXT8 && source[start]! <= c.EXT32) this.readHeader();
       const value = this.read(0);
@@ -165,12 +169,13 @@ export class Decoder extends CompositeReader {
       if (error instanceof Restart) copied = error.type;
       else if (!detectFrozenPrototype()) throw withCallerStack(error);
     } finally {
+      openMessages--;
       this.active = false;
       this.objects = null;
       this.shapes = null;
       this.exported = null;
-      this.releaseStrings();
-      if (this.maxHeight >= 0) this.releaseValues();
+      if (this.format !== 1) this.releaseStrings();
+      if (this.maxHeight > 0) this.releaseValues(openMessages === 0);
       this.releaseCopy();
       this.buffers = null;
       this.references = null;

@@ -25,8 +25,7 @@ export abstract class ObjectReader extends BackReferenceReader {
   /** The values of the objects that are being read, which take `height` elements. That spares each object an array. */
   protected stack: unknown[] = new Array(1).fill(null);
   protected height = 0;
-  /** -1 until the message uses the tree. */
-  protected maxHeight = -1;
+  protected maxHeight = 0;
 
   /** @internal */
   abstract read(depth: number): unknown;
@@ -39,10 +38,10 @@ export abstract class ObjectReader extends BackReferenceReader {
     if (count > MAX_KNOWN_KEYS) return this.readRest(this.track({}), tree.rootOf(0), 0, count, depth);
     // In a graph, a value may refer to the object, and a deserializer may read the properties that it has so far.
     if (this.objects !== null) return this.readPlain(tree.rootOf(count), count, 0, this.track({}), depth);
-    if (this.maxHeight < 0) this.reserveValues(0);
     const { bytes, p } = this;
-    const reader = tree.guessReader(count, bytes[p]!, bytes[p + 1]!);
-    return reader === null ? this.readPlain(tree.rootOf(count), count, 0, null, depth) : reader(this, depth);
+    const guess = tree.guesses[tree.guessSlot(count, bytes[p]!, bytes[p + 1]!)]!;
+    if (guess?.plain.count === count && guess.keyReader !== null) return guess.keyReader(this, depth);
+    return this.readPlain(tree.rootOf(count), count, 0, null, depth);
   }
 
   /** @internal Continues a plain object at its property `from`, after a key reader has read the earlier `values`. */
@@ -73,7 +72,7 @@ export abstract class ObjectReader extends BackReferenceReader {
   protected followKeys(node: number, count: number, index: number, target: Properties | null, depth: number): number {
     const view = this.dataView();
     const { end, stack, height } = this;
-    if (height + count > this.maxHeight) this.reserveValues(count);
+    if (height + count > this.maxHeight) this.maxHeight = height + count;
     for (; index < count; index++) {
       const { p } = this;
       if (!isKeyAt(tree.words, node, view, p, end)) {
@@ -95,16 +94,11 @@ export abstract class ObjectReader extends BackReferenceReader {
     return node;
   }
 
-  private reserveValues(count: number): void {
-    if (this.maxHeight < 0) tree.countOpenMessages(1);
-    this.maxHeight = this.height + count;
-  }
-
-  protected releaseValues(): void {
+  /** Call at the end of a message that has used the stack. `isOutermost` is false if another is still being read. */
+  protected releaseValues(isOutermost: boolean): void {
     this.stack = emptied(this.stack, this.maxHeight, null);
-    this.height = 0;
-    this.maxHeight = -1;
-    tree.countOpenMessages(-1);
+    this.height = this.maxHeight = 0;
+    if (isOutermost) tree.sweepIfDue();
   }
 
   /** Reads the properties from the index `from`. `object` has the earlier ones, whose keys lead to `node`. */
@@ -176,7 +170,7 @@ export abstract class ObjectReader extends BackReferenceReader {
     const { keys, count, code } = shape;
     if (code !== null && this.objects === null) {
       const { stack, height } = this;
-      if (height + count > this.maxHeight) this.reserveValues(count);
+      if (height + count > this.maxHeight) this.maxHeight = height + count;
       for (let at = height; at < height + count; at++) {
         this.height = at;
         stack[at] = this.readElement(depth);

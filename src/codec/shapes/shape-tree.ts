@@ -97,7 +97,7 @@ const ROOT_WORDS = rootOf(MAX_KNOWN_KEYS) + 1;
 
 const buckets = new Int32Array(1 << SLOT_BITS);
 /** The shapes with a key reader that objects are tried with first, by `guessSlot`. */
-const guesses: (TreeShape | null)[] = new Array(1 << GUESS_BITS).fill(null);
+export const guesses: (TreeShape | null)[] = new Array(1 << GUESS_BITS).fill(null);
 /** The shapes that have the newest key reader of each guess slot. */
 const variants: Variant[][] = new Array(1 << GUESS_BITS).fill([]);
 const keyCopies = new Map<string, string>();
@@ -108,21 +108,14 @@ let weight = 0;
 /** Whether a shape did not fit in this period. */
 let hasRefused = false;
 let isSweepDue = false;
-let openMessages = 0;
 let sightings = 0;
 
 /** The hashes of shapes that are not in the tree, each followed by its score. */
 const candidates = new Int32Array(2 << SLOT_BITS);
 
 /** Hashes an object's number of keys, and the first two bytes of its first key. */
-function guessSlot(count: number, first: number, second: number): number {
+export function guessSlot(count: number, first: number, second: number): number {
   return Math.imul((count << 16) | (first << 8) | second, 0x9e3779b1) >>> (32 - GUESS_BITS);
-}
-
-/** Returns the key reader to try for a plain object; see `guessSlot`. */
-export function guessReader(count: number, first: number, second: number): Reader | null {
-  const guess = guesses[guessSlot(count, first, second)]!;
-  return guess !== null && guess.plain.count === count ? guess.keyReader : null;
 }
 
 /** Returns the node after one whose key has `size` bytes. */
@@ -226,14 +219,9 @@ function weightOf({ keys }: TreeShape): number {
   return 4 + keys.length + (sizeOfKeys(keys) >> 5);
 }
 
-/** Counts the messages that follow the tree. A sweep moves the nodes, so it waits until there is none. */
-export function countOpenMessages(change: 1 | -1): void {
-  openMessages += change;
-  if (isSweepDue && openMessages === 0) sweep();
-}
-
-/** Drops the shapes that were not used since the last sweep. */
-function sweep(): void {
+/** Drops the shapes that were not used since the last sweep. That moves the nodes, so no decoder may be following them. */
+export function sweepIfDue(): void {
+  if (!isSweepDue) return;
   const used = shapes.slice(1).filter(shape => shape.isUsed);
   for (const shape of used) shape.isUsed = false;
   isSweepDue = false;

@@ -41,7 +41,6 @@ export abstract class BackReferenceReader extends Input {
   }
 
   protected releaseStrings(): void {
-    if (this.stringCount === 0) return;
     this.strings = emptied(this.strings, this.stringCount, "");
     this.stringCount = this.repeatedUnits = 0;
   }
