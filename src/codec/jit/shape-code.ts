@@ -6,7 +6,7 @@ import { MAX_KEYS, makeCode, quoteKeys } from "./code.ts";
 export const MAX_KNOWN_KEYS = 256;
 
 /** Objects to read before each kind of code pays for its compilation. */
-export const USES_BEFORE_CONSTRUCTOR = 32;
+export const USES_BEFORE_CONSTRUCTOR = 8;
 export const USES_BEFORE_GRAPH_READER = 200;
 
 export type Reader = (decoder: ValueDecoder, depth: number) => object;
