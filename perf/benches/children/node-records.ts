@@ -25,6 +25,8 @@ export interface Timing {
 }
 
 const ROUNDS = 40;
+/** The engine needs about 50 rounds to optimize the code for the hundreds of shapes of the webhooks. */
+const DECODING_ROUNDS = 200;
 /** Calls or messages in flight. */
 const GROUP = 64;
 
@@ -56,7 +58,7 @@ async function timeDecoding(what: string, values: object[]): Promise<Timing[]> {
   const [own, other] = [values.map(v => Buffer.from(encode(v))), values.map(v => Buffer.from(packr.pack(v)))];
   const times = await inRounds(
     { own: batchOf(i => decode(own[i % own.length]!)), other: batchOf(i => packr.unpack(other[i % other.length]!)) },
-    ROUNDS,
+    DECODING_ROUNDS,
   );
   deepStrictEqual(
     own.map(bytes => decode(bytes)),
