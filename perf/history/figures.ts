@@ -50,10 +50,11 @@ export function withFigures(page: string, figures: string): string {
   return `${page.slice(0, from + BEGIN.length)}\n\n${figures}\n\n${page.slice(to)}`;
 }
 
-/** Names the machine of the headline results. */
-function captionOf({ machine, bun, versions }: Recording): string {
+/** Names the machines of the results. */
+function captionOf({ machine, bun, versions, settings = {} }: Recording): string {
+  const machines = [machine, ...Object.values(settings).map(later => later.machine)].map(text => text.split(",")[0]);
   const node = `Node.js ${versions?.["Node.js"] ?? ""}`.trim();
-  return `Medians on ${machine.split(",")[0]}, with Bun ${bun} or, where marked, ${node}.`;
+  return `Medians on ${[...new Set(machines)].join(" or ")}, with Bun ${bun} or, where marked, ${node}.`;
 }
 
 /** Returns a suffix that says whether the pages were warm, if that matters for the row. */
