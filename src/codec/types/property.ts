@@ -78,7 +78,7 @@ export function areSparse(keys: readonly string[]): boolean {
 /** Returns the number of empty array slots that these keys may allocate. */
 export function emptySlotsOf(keys: readonly string[]): number {
   const gaps = keys.filter(key => isFarIndex(key) && !keys.includes(String(Number(key) - 1)));
-  return Math.max(0, ...gaps.map(Number));
+  return gaps.reduce((sum, key) => sum + Number(key), 0);
 }
 
 /** Charges empty array slots to the message, and returns true, if it may still create that many. */
