@@ -9,6 +9,7 @@ import { date, EngineDate, getTime } from "../codec/types/date.ts";
 import { MAX_RECURSION } from "../codec/wire/constants.ts";
 import { type Recreatable, SHALLOW_COPY } from "../codec/wire/parts.ts";
 import { sizeIn, summaryOf } from "../runtime/values/object-size.ts";
+import { isImmutable } from "./encoded.ts";
 
 /** The result for a value that only the codec can copy or reject. */
 export const NOT_PLAIN: unique symbol = Symbol("not plain");
@@ -75,6 +76,7 @@ function copyOfOther(value: object, levels: number, seen: Memo): unknown {
   return copy;
 }
 
+/** Excludes symbols, because the codec rejects some. */
 function isPrimitive(value: unknown): boolean {
-  return typeof value === "object" ? value === null : typeof value !== "function" && typeof value !== "symbol";
+  return isImmutable(value) && typeof value !== "symbol";
 }

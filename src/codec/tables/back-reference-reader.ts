@@ -10,8 +10,9 @@ const PENDING = Symbol("not made yet");
 /** In `objects`, stands for the buffer of the preceding view, since reading `.buffer` allocates 300 bytes. */
 const LAZY_BUFFER = Symbol("the buffer of the view before");
 
-/** Limits of `emptied`. */
+/** Up to this many elements, a loop clears a scratch array faster than `fill`. */
 const MAX_LOOPED = 24;
+/** A longer scratch array is always reused, because a new one would cost more than it saves. */
 const MAX_REPLACED = 512;
 
 /** Adds back references, repeated strings, out-of-band buffers and store refs to `Input`. */
@@ -158,7 +159,10 @@ export abstract class BackReferenceReader extends Input {
   }
 }
 
-/** Returns a scratch array for the next message, after this one has used `count` elements. A new one is young. */
+/**
+ * Returns a scratch array for the next message, after this one has used `count` elements. If the engine records each
+ * store into an old array, a new one is faster.
+ */
 export function emptied<T>(array: T[], count: number, filler: T): T[] {
   if (count > (RECORDS_EACH_STORE ? MAX_REPLACED : MAX_LOOPED)) return array.fill(filler, 0, count);
   if (count > MAX_LOOPED) return new Array<T>(2 * count).fill(filler, 0, 1);
