@@ -8,7 +8,7 @@ import { loadTree } from "../compare/tree.ts";
 import { PROBES } from "../probes/list.ts";
 import type { Started } from "../probes/probe.ts";
 import { buildDirectory } from "../run/build-directory.ts";
-import { BRIEF, BRIEF_BATCHES } from "./counted.ts";
+import { BRIEF, BRIEF_BATCHES, NEEDS_NEW_STORE } from "./counted.ts";
 
 const { symbols } = dlopen(join(buildDirectory, "libperf_counting.so"), {
   counting_start: { args: [], returns: "i32" },
@@ -19,17 +19,33 @@ const { symbols } = dlopen(join(buildDirectory, "libperf_counting.so"), {
 const WARM_UPS = { small: 24, large: 2 };
 
 const tree = await loadTree(process.argv[2]!);
-const probes: (Started & { times: number })[] = [];
-for (const name of process.argv.slice(3)) probes.push({ ...(await PROBES[name]!.start(tree)), times: BRIEF[name]! });
+const started: Started[] = [];
+
+async function start(name: string): Promise<Started> {
+  const probe = await PROBES[name]!.start(tree);
+  started.push(probe);
+  return probe;
+}
+
+const probes: (Started & { name: string; times: number })[] = [];
+for (const name of process.argv.slice(3)) probes.push({ ...(await start(name)), name, times: BRIEF[name]! });
 // Large messages go first, because their shapes could displace those of the small ones.
 for (const { batch, times } of probes.toSorted((a, b) => a.times - b.times))
   for (let i = 0; i < WARM_UPS[times === 1 ? "large" : "small"]; i++) await batch(times);
-if (symbols.counting_start() !== 0) throw new Error("not running under Callgrind");
-for (const { batch, times } of probes) {
+
+const batches: (() => unknown)[] = [];
+for (const probe of probes) {
   for (let i = 0; i < BRIEF_BATCHES; i++) {
-    await batch(times);
-    symbols.counting_dump();
+    const { batch } = NEEDS_NEW_STORE.has(probe.name) ? await start(probe.name) : probe;
+    // A store's first call is not typical.
+    if (batch !== probe.batch) await batch(1);
+    batches.push(() => batch(probe.times));
   }
 }
+if (symbols.counting_start() !== 0) throw new Error("not running under Callgrind");
+for (const batch of batches) {
+  await batch();
+  symbols.counting_dump();
+}
 symbols.counting_stop();
-for (const { end } of probes) end();
+for (const { end } of started) end();

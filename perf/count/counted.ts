@@ -42,6 +42,12 @@ export const BRIEF: Readonly<Record<string, number>> = {
 export const BRIEF_BATCHES = 4;
 
 /**
+ * The probes of `BRIEF` that leave objects to the garbage collector, so each counted batch gets a new store. In a used one,
+ * the time of the last collection decides whether a put reuses a slot and an extent, which moves the core's count by 5%.
+ */
+export const NEEDS_NEW_STORE: ReadonlySet<string> = new Set(["put-name"]);
+
+/**
  * The repetitions per batch of each call in a crowded store, and the number of batches. They are short, because the
  * notifier thread has all watches compared up to ten times a second, whatever the speed of the calls.
  */

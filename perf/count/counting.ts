@@ -24,6 +24,8 @@ const REPEATABLE = {
   BUN_JSC_numberOfGCMarkers: "1",
   BUN_GC_TIMER_DISABLE: "1",
 };
+/** See perf/native/no_core_threads.c. */
+const WITHOUT_CORE_THREADS = { LD_PRELOAD: join(buildDirectory, "libperf_counting.so") };
 const TIMEOUT_MS = 900_000;
 const WORKER = join(import.meta.dir, "worker.ts");
 const BRIEF_WORKER = join(import.meta.dir, "brief-worker.ts");
@@ -75,7 +77,7 @@ export async function countBriefly(
     worker: [BRIEF_WORKER, side.tree, ...probes],
     files: Array.from({ length: probes.length * BRIEF_BATCHES }, (_, i) => `${i + 1}-01`),
     flags: ["--separate-threads=yes"],
-    env: { BUN_JSC_useDFGJIT: "0" },
+    env: { BUN_JSC_useDFGJIT: "0", ...WITHOUT_CORE_THREADS },
   };
   const batches = await underCallgrind(job, side, directory, signal);
   return probes.map(probe =>
@@ -100,8 +102,7 @@ export async function countCrowded(
       BUN_JSC_useDFGJIT: "0",
       // A collection would discard compiled code by its age, and sweep a larger heap later.
       BUN_JSC_useGC: "0",
-      // See perf/native/no_core_threads.c.
-      LD_PRELOAD: join(buildDirectory, "libperf_counting.so"),
+      ...WITHOUT_CORE_THREADS,
     },
   };
   const batches = await underCallgrind(job, side, directory, signal);

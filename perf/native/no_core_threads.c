@@ -2,7 +2,10 @@
  *
  * Callgrind runs one thread at a time, and switches at system calls. The notifier's periodic scan therefore tends to run
  * just while the main thread sends a wake-up, takes that for an undelivered one, and has the main thread check all of its
- * watches. On a busy machine, that falls into every counted batch. */
+ * watches. On a busy machine, that falls into every counted batch.
+ *
+ * The notifier also sweeps the free pages every five seconds, after which a small put takes 7% more instructions in the
+ * core. Whether that happens before a batch depends on the machine's speed. */
 #include <dlfcn.h>
 #include <pthread.h>
 #include <string.h>
