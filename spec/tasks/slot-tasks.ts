@@ -33,9 +33,25 @@ export const resume = task(import.meta, "resume", async (file: string, keepsWait
 
 export const leaveWait = task(import.meta, "leaveWait", () => void Pool.current.store.get("never").catch(() => {}));
 
+let hasPolled = false;
+
 /** Is busy with something that the pool cannot see until the file has "go". */
 export const poll = task(import.meta, "poll", async (file: string) => {
+  hasPolled = true;
   appendFileSync(file, "+poll\n");
   while (!readFileSync(file, "utf8").includes("go")) await new Promise(resolve => setTimeout(resolve, 2));
   appendFileSync(file, "-poll\n");
+});
+
+async function slowDownMicrotasks(): Promise<void> {
+  for (let i = 0; i < 20; i++) await pause(10);
+}
+
+/** Notes its pid, and waits for the object "gate". Beside `poll`, it ends so slowly that the host acts on each message. */
+export const waitForGate = task(import.meta, "waitForGate", async (file: string) => {
+  appendFileSync(file, `${process.pid}\n`);
+  await Pool.current.store.get("gate");
+  if (!hasPolled) return;
+  pause(40);
+  void slowDownMicrotasks();
 });

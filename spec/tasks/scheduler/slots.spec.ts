@@ -9,7 +9,7 @@ import { temporaryFolder } from "../../support/program.ts";
 import { until } from "../../support/until.ts";
 import { Journal } from "../actor-classes.ts";
 import { add } from "../defined.ts";
-import { leaveWait, poll, resume, step, tree } from "../slot-tasks.ts";
+import { leaveWait, poll, resume, step, tree, waitForGate } from "../slot-tasks.ts";
 
 cleanUpAfterEach();
 
@@ -109,6 +109,29 @@ describe("no task starts while `workers` compute", () => {
     await using pool = await open(1);
     resume.submit(file, keepsWaiting);
     await expectToWaitFor(pool, "parent");
+  });
+
+  test("if blocked tasks that share its worker end together", async () => {
+    await using pool = await open(1, { maxProcesses: 2 });
+    const blocked: Promise<void>[] = [];
+    const block = async () => {
+      blocked.push(pool.run(waitForGate, file));
+      await until(() => lines().length === blocked.length);
+    };
+    await block();
+    // A call of another task starts the second worker. Then each worker gets at least two blocked tasks.
+    await pool.run(add, 1, 1);
+    const countsByWorker = () => [...Map.groupBy(lines(), pid => pid).values()].map(({ length }) => length);
+    while (countsByWorker().filter(count => count >= 2).length < 2) await block();
+    poll.submit(file);
+    await until(() => starts().includes("poll"));
+    const next = step.submit(file, "next", 0);
+    pool.store.put(true, { name: "gate" });
+    await Promise.all(blocked);
+    await Bun.sleep(300);
+    appendFileSync(file, "go\n");
+    await pool.get(next);
+    expect(lines().slice(-4)).toEqual(["go", "-poll", "+next", "-next"]);
   });
 
   test("if an earlier task has left a wait behind", async () => {

@@ -239,10 +239,14 @@ export class SimulatedWorker {
 
   #finish(attempt: Attempt, outcome: Outcome, ms: number): void {
     this.running.delete(attempt);
+    // As in `Runner`, the count goes first. Inline, the host sees both at once.
+    const blocked = this.#blocked;
+    if (!this.#pool.scenario.config.isInline) this.countBlocked();
     this.#finished.push({ job: attempt.call.job, attempt, outcome });
     this.#finishedMs += ms;
     // Reports are batched, so the next task can hold one back.
-    this.#after(1, () => this.#flush());
+    if (blocked === this.#blocked) this.#after(1, () => this.#flush());
+    else this.#flush();
     this.countBlocked();
     this.#next();
   }

@@ -316,9 +316,7 @@ export class Runner {
     if (this.#running.get(job) !== running) return;
     if (outcome !== "cancelled" || !this.#state.isRemoved(call.ticket)) this.#report(job, outcome);
     this.#running.delete(job);
-    this.#begun.delete(job);
-    this.#waiting.delete(running);
-    this.#idle.delete(running);
+    this.#forget(running);
     if (call.isLight) this.#light--;
     if (call.isAlone) this.#isAlone = false;
     // The next task may keep the timer from firing, and must not count as blocked meanwhile.
@@ -327,13 +325,20 @@ export class Runner {
     if (this.#wasLone && this.#running.size === 0) this.#onIdle();
   }
 
+  #forget(running: RunningCall): void {
+    this.#begun.delete(running.call.job);
+    this.#waiting.delete(running);
+    this.#idle.delete(running);
+  }
+
   #report(job: number, outcome: Outcome): void {
     const running = this.#running.get(job);
     if (running === undefined || running.isReported) return;
     running.isReported = true;
-    this.#begun.delete(job);
-    // Report that the worker is vacant before reporting the free slot, or the host would start an extra worker.
-    if (this.#blocked > 0 && !this.#wasVacant && this.#isVacant && this.#running.size > 1) this.#reportBlocked();
+    this.#forget(running);
+    // The count goes first, or the host would take another task for blocked in place of this one, and give its slot away.
+    // It would also start an extra worker if it did not know that this one is vacant.
+    const wasBlocked = this.#blocked > 0 && this.#reportBlocked();
     if (outcome === "retry") {
       this.flush();
       this.#send({ retry: job });
@@ -353,7 +358,7 @@ export class Runner {
     // Batch reports, but flush once half of the assigned tasks are done, so that the host can send more in time.
     // Report a lone task at once, or the host would consider this worker busy and send the next to a sleeping one.
     const isLone = this.#wasLone && this.#queue.length === 0;
-    const isDue = call.isAwaited || isLone || 2 * (this.#done.length / REPORT_WORDS) >= this.#ahead;
+    const isDue = call.isAwaited || wasBlocked || isLone || 2 * (this.#done.length / REPORT_WORDS) >= this.#ahead;
     if (isDue || time - this.#unreportedSince > TASK_REPORT_DELAY_MS) this.flush();
     else this.#reportTimer ??= startTimeout(() => this.flush(), TASK_REPORT_DELAY_MS);
   }
@@ -400,7 +405,7 @@ export class Runner {
 
   #onWait(running: RunningCall, change: number): void {
     // The waits that a finished task has left behind say nothing about the others.
-    if (this.#running.get(running.call.job) !== running) return;
+    if (running.isReported || this.#running.get(running.call.job) !== running) return;
     running.waits += change;
     if (running.waits > 0) this.#waiting.add(running);
     else this.#waiting.delete(running);
@@ -427,15 +432,17 @@ export class Runner {
     if (this.#queue.length > 0) this.#next();
   }
 
-  #reportBlocked(evenIfUnchanged = false): void {
+  /** Returns whether it has sent a report. */
+  #reportBlocked(evenIfUnchanged = false): boolean {
     const blocked = Math.max(0, this.#idle.size - Math.max(0, unstoredResults() - MAX_UNSTORED));
     const isVacant = blocked > 0 && this.#isVacant;
-    if (blocked === this.#blocked && isVacant === this.#wasVacant && !evenIfUnchanged) return;
+    if (blocked === this.#blocked && isVacant === this.#wasVacant && !evenIfUnchanged) return false;
     this.#blocked = blocked;
     this.#wasVacant = isVacant;
     // The host must not subtract the count from tasks that have already finished.
     this.flush();
     this.#send({ blocked, isVacant });
+    return true;
   }
 
   // An edit between the server's scan and this import would make the call run an unknown mix of versions.
