@@ -96,9 +96,10 @@ describe("no task starts while `workers` compute", () => {
     expect(starts()).toHaveLength(32);
   });
 
-  async function expectToWaitFor(pool: Pool, name: string): Promise<void> {
+  async function expectToWaitFor(pool: Pool, name: string, meanwhile?: () => Promise<unknown>): Promise<void> {
     await until(() => starts().includes(name));
     const next = step.submit(file, "next", 0);
+    await meanwhile?.();
     await Bun.sleep(300);
     appendFileSync(file, "go\n");
     await pool.get(next);
@@ -124,14 +125,10 @@ describe("no task starts while `workers` compute", () => {
     const countsByWorker = () => [...Map.groupBy(lines(), pid => pid).values()].map(({ length }) => length);
     while (countsByWorker().filter(count => count >= 2).length < 2) await block();
     poll.submit(file);
-    await until(() => starts().includes("poll"));
-    const next = step.submit(file, "next", 0);
-    pool.store.put(true, { name: "gate" });
-    await Promise.all(blocked);
-    await Bun.sleep(300);
-    appendFileSync(file, "go\n");
-    await pool.get(next);
-    expect(lines().slice(-4)).toEqual(["go", "-poll", "+next", "-next"]);
+    await expectToWaitFor(pool, "poll", () => {
+      pool.store.put(true, { name: "gate" });
+      return Promise.all(blocked);
+    });
   });
 
   test("if an earlier task has left a wait behind", async () => {
