@@ -92,7 +92,7 @@ set(main heap_agrees_with_a_naive_model heap_check_finds_every_corrupted_word he
 set(stepped death_at_every_instruction_is_recovered death_at_every_instruction_of_spilling_is_recovered
     lock_free_calls_survive_any_interruption truncation_under_the_lock_ends_the_call a_lane_excludes_the_lock
     a_batch_is_seen_whole_or_not_at_all a_takeover_admits_one_release)
-set(no_housekeeping -Wl,--wrap=pm_housekeeping_when_due) # see spec/csrc/stepper.h
+set(no_housekeeping -Wl,--wrap=pm_housekeeping_when_due -Wl,--wrap=pm_io_thread_compact) # see spec/csrc/stepper.h
 set(no_delays ENVIRONMENT LD_PRELOAD=) # scripts/test/thread-delays.c would add instructions at random
 foreach(source IN LISTS test_sources)
   get_filename_component(name ${source} NAME_WE)

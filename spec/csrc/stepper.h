@@ -1,7 +1,8 @@
 /* stepper.h - steps a process through an operation, one instruction at a time, and tests a death at each change of the segment.
  *
- * ptrace stops the process after every instruction. When the segment has changed, its image is copied to another file, in which only the
- * survivor's lock byte is locked. A new process finds exactly this state if the stepped process dies at that point. */
+ * ptrace stops the process after every instruction that may write to the segment. When the segment has changed, its image is copied to
+ * another file, in which only the survivor's lock byte is locked. A new process finds exactly this state if the stepped process dies at
+ * that point. */
 #ifndef SPEC_STEPPER_H
 #define SPEC_STEPPER_H
 
@@ -20,12 +21,19 @@
 #include "segment/layout/table_offsets.h"
 #include "process/housekeeping.h"
 #include "segment/layout/layout.h"
+#include "next_write.h"
 #include "support.h"
 
 /* The notifier thread is not traced, so its housekeeping would change the segment while an image is copied. Stepping
  * through an open can take longer than the sweep interval, before the test could call stop_housekeeping. */
 void __wrap_pm_housekeeping_when_due(pm_client *client);
 void __wrap_pm_housekeeping_when_due(pm_client *client) {
+	(void)client;
+}
+
+/* The I/O thread is not traced either. It would take over a compaction that is meant to be stepped. */
+void __wrap_pm_io_thread_compact(pm_client *client);
+void __wrap_pm_io_thread_compact(pm_client *client) {
 	(void)client;
 }
 
@@ -138,6 +146,7 @@ static inline int parts_of(const segment_view *view, part parts[PARTS]) {
 typedef struct shadow {
 	uint8_t *bytes;
 	uint64_t size;
+	uintptr_t changed_by; /* the instruction at which `step_to_change` last stopped */
 } shadow;
 
 /* Returns whether the segment has changed since the last check, and updates the shadow copy. */
@@ -241,6 +250,22 @@ static inline uintptr_t next_instruction(pid_t pid) {
 	(void)pid;
 	return 0;
 #endif
+}
+
+/* Writes come in runs, and `run_to_next_write` costs about as much as this many steps. */
+#define QUIET_STEPS 16
+
+/* Stops the process after the next instruction that changes the segment. Returns false if it paused or exited first. */
+static inline bool step_to_change(pid_t pid, const segment_view *view, shadow *last) {
+	for (uint32_t steps = 1;; steps++) {
+		if (steps % QUIET_STEPS == 0)
+			run_to_next_write(pid);
+		last->changed_by = next_instruction(pid);
+		if (!step(pid))
+			return false;
+		if (changed(view, last))
+			return true;
+	}
 }
 
 /* Runs the process at full speed until it is about to execute the instruction at `address`. Returns false if it paused or

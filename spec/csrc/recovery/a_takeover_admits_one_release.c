@@ -99,8 +99,8 @@ static uint32_t die_at_change(uint32_t layout, uint32_t change) {
 	const pid_t pid = start_child(take_over, true);
 	CHECK(view_segment(s.name, &view) && changed(&view, &last));
 	uint32_t changes = 0;
-	while (changes < change && step(pid))
-		changes += changed(&view, &last);
+	while (changes < change && step_to_change(pid, &view, &last))
+		changes++;
 	end_child(pid);
 	CHECK(view.super->plan.sharing == (change == 0 ? 0 : PM_SHARING));
 	leave_segment(&view);

@@ -1784,7 +1784,7 @@ static void stepped(void) {
 	pause_here();
 }
 
-static findings look_at_death(const segment_view *view, const picture *before, uint32_t point, uint64_t instruction) {
+static findings look_at_death(const segment_view *view, const picture *before, uint32_t point) {
 	char image[80];
 	findings found;
 	int pipes[2], status;
@@ -1798,8 +1798,7 @@ static findings look_at_death(const segment_view *view, const picture *before, u
 	CHECK(waitpid(pid, &status, 0) == pid);
 	close(pipes[1]);
 	if (status != 0 || read(pipes[0], &found, sizeof found) != (ssize_t)sizeof found) {
-		fprintf(stderr, "%s: dead after instruction %llu, change %u: status %x\n", now_stepped->what,
-		        (unsigned long long)instruction, point, (unsigned)status);
+		fprintf(stderr, "%s: dead after change %u: status %x\n", now_stepped->what, point, (unsigned)status);
 		if (getenv("PLASMID_TEST_KEEP") == NULL)
 			unlink(path_of_store(image));
 		plasmid_destroy(DIRECTORY, name);
@@ -1831,8 +1830,12 @@ static bool make_changes(pid_t pid, const segment_view *view, uint32_t count, bo
 	shadow last = {0};
 	uint32_t made = 0;
 	changed(view, &last);
-	while (made < count && (!skips || run_to(pid, changed_by[made])) && step(pid))
-		made += changed(view, &last);
+	if (skips)
+		while (made < count && run_to(pid, changed_by[made]) && step(pid))
+			made += changed(view, &last);
+	else
+		while (made < count && step_to_change(pid, view, &last))
+			made++;
 	free(last.bytes);
 	return made == count;
 }
@@ -1896,8 +1899,8 @@ static pid_t bring_near_death(const operation *what) {
 	CHECK(view_segment(name, &view));
 	changed(&view, &last);
 	for (uint32_t left = what->changes; left > 0 && view.super->batch_sealing == 0;) {
-		CHECK(step(pid));
-		if (changed(&view, &last) && (view.super->lock != 0 || view.super->lanes != 0))
+		CHECK(step_to_change(pid, &view, &last));
+		if (view.super->lock != 0 || view.super->lanes != 0)
 			left--;
 	}
 	leave_segment(&view);
@@ -1912,7 +1915,6 @@ static uint32_t step_through(const operation *what) {
 	picture before, after;
 	shadow last = {0};
 	uint32_t points = 0;
-	uint64_t instructions = 0;
 	name = fresh_name();
 	now_stepped = what;
 	told = what->told;
@@ -1932,13 +1934,10 @@ static uint32_t step_through(const operation *what) {
 	CHECK(view_segment(name, &view));
 	take_picture(&view, &before);
 	changed(&view, &last);
-	for (uintptr_t at = next_instruction(pid); step(pid); at = next_instruction(pid)) {
-		instructions++;
-		if (!changed(&view, &last))
-			continue;
+	while (step_to_change(pid, &view, &last)) {
 		CHECK(points < MAX_POINTS);
-		changed_by[points] = at;
-		all[points] = is_examined(points) ? look_at_death(&view, &before, points, instructions) : (findings){0};
+		changed_by[points] = last.changed_by;
+		all[points] = is_examined(points) ? look_at_death(&view, &before, points) : (findings){0};
 		points++;
 	}
 	was_alone = !has_threads(pid);
@@ -1949,7 +1948,7 @@ static uint32_t step_through(const operation *what) {
 	leave_segment(&view);
 	free(last.bytes);
 	CHECK(plasmid_destroy(DIRECTORY, name) == 0);
-	printf("%-24s %6llu instructions, %5u deaths\n", what->what, (unsigned long long)instructions, points);
+	printf("%-24s %5u deaths\n", what->what, points);
 	fflush(stdout);
 	return points;
 }
@@ -1962,7 +1961,6 @@ static uint32_t step_through_making(void) {
 	picture nothing = {.count = 0};
 	shadow last = {0};
 	uint32_t points = 0;
-	uint64_t instructions = 0;
 	name = fresh_name();
 	now_stepped = &making;
 	told = false;
@@ -1970,18 +1968,18 @@ static uint32_t step_through_making(void) {
 	living = options.max_clients - 1; /* no client, because the creator was the first */
 	pid_t pid = start_child(stepped, true);
 	while (!view_segment(name, &view)) {
+		run_to_next_write(pid);
 		CHECK(step(pid));
-		instructions++;
 	}
-	for (bool more = true; more; more = step(pid), instructions++)
-		if (changed(&view, &last) && is_examined(points++))
-			look_at_death(&view, &nothing, points - 1, instructions);
+	for (bool more = changed(&view, &last); more; more = step_to_change(pid, &view, &last))
+		if (is_examined(points++))
+			look_at_death(&view, &nothing, points - 1);
 	end_child(pid);
 	leave_segment(&view);
 	free(last.bytes);
 	CHECK(plasmid_destroy(DIRECTORY, name) == 0);
 	living = SURVIVOR;
-	printf("%-24s %6llu instructions, %5u deaths\n", making.what, (unsigned long long)instructions, points);
+	printf("%-24s %5u deaths\n", making.what, points);
 	fflush(stdout);
 	return points;
 }

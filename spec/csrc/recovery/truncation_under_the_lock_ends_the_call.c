@@ -226,8 +226,8 @@ static uint32_t step_and_cut(const struct operation *what, uint32_t which, uint3
 	changed(&view, &last);
 	off_t length = length_of(view.super, which);
 	bool cut = false;
-	while (!cut && step(pid)) {
-		if (!changed(&view, &last) || !is_inside(&view))
+	while (!cut && step_to_change(pid, &view, &last)) {
+		if (!is_inside(&view))
 			continue;
 		changes++;
 		cut = changes == change;

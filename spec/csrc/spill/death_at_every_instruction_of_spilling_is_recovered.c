@@ -414,7 +414,7 @@ static void examine(const char *image) {
 	_exit(0);
 }
 
-static void look_at_death(const segment_view *view, uint32_t point, uint64_t instruction) {
+static void look_at_death(const segment_view *view, uint32_t point) {
 	char image[80];
 	int status;
 	snprintf(image, sizeof image, "%s-%u", s.name, point);
@@ -427,8 +427,7 @@ static void look_at_death(const segment_view *view, uint32_t point, uint64_t ins
 	CHECK(waitpid(pid, &status, 0) == pid);
 	close(nobody);
 	if (status != 0) {
-		fprintf(stderr, "%s: dead after instruction %llu, change %u: status %x\n", now_stepped->what,
-		        (unsigned long long)instruction, point, (unsigned)status);
+		fprintf(stderr, "%s: dead after change %u: status %x\n", now_stepped->what, point, (unsigned)status);
 		exit(1);
 	}
 }
@@ -445,8 +444,8 @@ static pid_t start(const operation *what) {
 	CHECK(view_segment(s.name, &view));
 	changed(&view, &last);
 	for (uint32_t left = what->changes; left > 0;) {
-		CHECK(step(pid));
-		if (changed(&view, &last) && view.super->lock != 0)
+		CHECK(step_to_change(pid, &view, &last));
+		if (view.super->lock != 0)
 			left--;
 	}
 	end_child(pid);
@@ -459,7 +458,6 @@ static uint32_t step_through(const operation *what) {
 	segment_view view;
 	shadow last = {0};
 	uint32_t points = 0;
-	uint64_t instructions = 0;
 	now_stepped = what;
 	memset(shared, 0, sizeof *shared);
 	spilling_begin(&s, what->overflows ? 2 : 1);
@@ -471,13 +469,10 @@ static uint32_t step_through(const operation *what) {
 	pid_t pid = start(what);
 	CHECK(view_segment(s.name, &view));
 	changed(&view, &last);
-	while (step(pid)) {
-		instructions++;
-		if (!changed(&view, &last))
-			continue;
+	while (step_to_change(pid, &view, &last)) {
 		CHECK(points < MAX_POINTS);
 		if (is_examined(points))
-			look_at_death(&view, points, instructions);
+			look_at_death(&view, points);
 		points++;
 	}
 	end_child(pid);
@@ -485,7 +480,7 @@ static uint32_t step_through(const operation *what) {
 	free(last.bytes);
 	s.options.spill_count = what->overflows ? 2 : 1;
 	spilling_end(&s);
-	printf("%-24s %6llu instructions, %5u deaths\n", what->what, (unsigned long long)instructions, points);
+	printf("%-24s %5u deaths\n", what->what, points);
 	fflush(stdout);
 	return points;
 }

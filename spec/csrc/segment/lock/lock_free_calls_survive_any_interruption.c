@@ -215,14 +215,48 @@ static void in_child(void (*what)(void)) {
 	CHECK(waitpid(pid, &status, 0) == pid && status == 0);
 }
 
+#define MAX_INSTRUCTIONS 4000u
+
+/* The addresses of the call's instructions, as far as it has been stepped, and the last one that it had not executed before. */
+static uintptr_t path[MAX_INSTRUCTIONS];
+static uint32_t last_new;
+
+/* Starts the call, and runs it at full speed to `last_new`, so that few steps remain. If it takes another path, it starts again. */
+static pid_t start_call(void) {
+	name = fresh_name();
+	const pid_t pid = start_child(stepped, true);
+	path[0] = next_instruction(pid);
+	const stopped_threads others = stop_other_threads(pid);
+	const bool is_on_path = last_new == 0 || run_to(pid, path[last_new]);
+	resume_threads(&others);
+	if (is_on_path)
+		return pid;
+	end_child(pid);
+	CHECK(plasmid_destroy(DIRECTORY, name) == 0);
+	last_new = 0;
+	return start_call();
+}
+
+/* Steps on until the call is before its nth instruction. Returns false if it has fewer. */
+static bool step_to(pid_t pid, uint32_t nth) {
+	CHECK(nth < MAX_INSTRUCTIONS);
+	for (uint32_t i = last_new + 1; i <= nth; i++) {
+		if (!step(pid))
+			return false;
+		path[i] = next_instruction(pid);
+		uint32_t first = 0;
+		while (path[first] != path[i])
+			first++;
+		last_new = first == i ? i : last_new;
+	}
+	return true;
+}
+
 /* Interrupts the call before its nth instruction. Returns false if it has fewer. */
 static bool interrupt_at(uint32_t nth) {
 	int status;
-	name = fresh_name();
-	pid_t pid = start_child(stepped, true);
-	bool there = true;
-	for (uint32_t i = 0; i < nth && there; i++)
-		there = step(pid);
+	const pid_t pid = start_call();
+	const bool there = step_to(pid, nth);
 	if (there) {
 		in_child(interrupt);
 		CHECK(ptrace(PTRACE_CONT, pid, NULL, NULL) == 0 && waitpid(pid, &status, 0) == pid);
@@ -269,6 +303,7 @@ int main(int count, char **arguments) {
 		if (count > 1 && strcmp(arguments[1], PAIRS[i].what) != 0)
 			continue;
 		uint32_t points = (uint32_t)i % stride;
+		last_new = 0;
 		call = PAIRS[i].call;
 		pinned = PAIRS[i].cached ? 0 : PLASMID_ITEM_PIN;
 		target_bytes = PAIRS[i].meanwhile == recycle ? SMALL_BYTES + 1 : BYTES;
