@@ -61,7 +61,7 @@ const WRAPPER: Wrapper = {
 };
 
 /** V8 retains the source, with two bytes for every character if one of them needs that. */
-function toAscii(code: string): string {
+export function toAscii(code: string): string {
   return code.replace(/[\u0080-\uffff]/g, unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 

@@ -74,5 +74,5 @@ export async function runSpecsOnNode(
   const env = { ...variables, ...options.env, PATH: `${dirname(node)}${delimiter}${process.env.PATH}` };
   await run([node, join(import.meta.dir, "test", "cached-bundle.cjs")], { env: { ...env, NODE_OPTIONS: "" } });
   const bun = [node, join(import.meta.dir, "test", "run.ts")];
-  return runSpecs(specs, { only: patternsOf(...TESTS, ...tests), ...options, bun, env, isUnbundled: true });
+  return runSpecs(specs, { only: patternsOf(...TESTS, ...tests), ...options, bun, childBun: process.execPath, env });
 }

@@ -21,6 +21,8 @@ export interface SpecOptions {
   env?: Environment;
   /** The command that starts Bun. Default: the running executable. */
   bun?: readonly string[];
+  /** The Bun that child processes run on, if `bun` starts another runtime. Servers always need one. */
+  childBun?: string;
   /** Multiplies the timeouts. */
   slowness?: number;
   /** Whether child processes run the sources instead of a bundle, which takes seconds to build. Default: false. */
@@ -105,7 +107,7 @@ const runsTools = (spec: string): boolean => /^spec\/(perf\/|scripts\/|prebuild\
 export async function runSpec(spec: string, options: SpecOptions = {}): Promise<Outcome & { time: Time }> {
   const env = { ...seeded, ...delayed, ...options.env };
   const delays = await delaysFor(spec, env);
-  const [bun = process.execPath] = options.bun ?? [];
+  const bun = options.childBun ?? options.bun?.[0] ?? process.execPath;
   const isBundled = !options.isUnbundled && !runsTools(spec);
   const childEnv = { ...env, ...delays, ...(isBundled ? await childCode(bun) : { PLASMID_TEST_CODE: "" }) };
   const start = performance.now();
@@ -120,7 +122,7 @@ export async function runSpec(spec: string, options: SpecOptions = {}): Promise<
     failed.push({ status: "fail", name: unfinished ?? "(outside of its tests)", output: otherOutput });
   }
   // Only the runner builds the bundle, but it takes no name pattern.
-  const needsRunner = isBundled && options.only?.(spec) === undefined;
+  const needsRunner = isBundled && options.childBun === undefined && options.only?.(spec) === undefined;
   const rerun = needsRunner
     ? shellLine(env, [bun, "scripts/test/verify.ts", spec])
     : shellLine({ ...env, ...delays }, specCommand(spec, options));

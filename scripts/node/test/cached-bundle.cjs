@@ -8,11 +8,14 @@ const directory = process.env.PLASMID_TEST_NODE_CODE;
 const filename = `${directory}/plasmid.cjs`;
 const bytecode = `${directory}/bytecode/${process.version}`;
 
-const script = new Script(`(function (module, require, __dirname, __filename) {${readFileSync(filename, "utf8")}\n})`, {
-  filename,
-  cachedData: existsSync(bytecode) ? readFileSync(bytecode) : undefined,
-  importModuleDynamically: constants.USE_MAIN_CONTEXT_DEFAULT_LOADER,
-});
+const script = new Script(
+  `(function (module, require, __dirname, __filename) {${readFileSync(filename, "latin1")}\n})`,
+  {
+    filename,
+    cachedData: existsSync(bytecode) ? readFileSync(bytecode) : undefined,
+    importModuleDynamically: constants.USE_MAIN_CONTEXT_DEFAULT_LOADER,
+  },
+);
 script.runInThisContext()(module, createRequire(filename), directory, filename);
 
 if (require.main === module) {
