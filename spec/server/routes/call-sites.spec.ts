@@ -10,6 +10,9 @@ import { publishSite, siteSteps } from "../../../src/store/admin/site-file.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { TestServer } from "../client.ts";
 
+// The first build of the core can take longer than a test may.
+await updateMemoryCore();
+
 async function siteOf(server: TestServer, name: unknown): Promise<string | undefined> {
   const response = await server.fetch(`/v1/stores/main/preview?name=${encodeURIComponent(String(name))}`);
   expect(response.status).toBe(200);
@@ -65,7 +68,6 @@ test("a program has no call-site file without the option", async () => {
 });
 
 test("a program with in-process stores has no call-site file", async () => {
-  await updateMemoryCore();
   await using alone = await start("/stores", "open(true).put(1);", { PLASMID_BACKEND: "memory" });
   expect(siteFilesOf(alone.pid)).toEqual([]);
 });
