@@ -64,7 +64,9 @@ function missingInMusl(folder: string, core: CoreName, functions: readonly strin
   const uses = functions.map(name => `extern char ${name}; void *use_${name} = &${name};`);
   writeFileSync(source, uses.join("\n"));
   const target = TARGETS[`${core}-musl`];
-  const link = [zig as string, "cc", "-target", target, "-shared", "-fno-builtin", "-w", "-Wl,-z,defs"];
+  // The runtime libraries of the compiler and of its sanitizer would take zig half a minute to build.
+  const flags = ["-O2", "-rtlib=none", "-shared", "-fno-builtin", "-w", "-Wl,-z,defs"];
+  const link = [zig as string, "cc", "-target", target, ...flags];
   const { stderr } = Bun.spawnSync([...link, "-o", join(folder, `${core}.so`), source]);
   return [...stderr.toString().matchAll(/undefined symbol: (\w+)/g)].map(([, name]) => name!);
 }
