@@ -195,8 +195,9 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release")
     target_link_libraries(perf_${name} PRIVATE plasmid_core m)
     set_target_properties(perf_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/perf)
   endforeach()
-  # A deliberately slowed core that `bun perf self-test` must detect. Built on demand.
-  add_library(plasmid_slowed SHARED EXCLUDE_FROM_ALL ${core_sources} perf/native/slowed.c)
+  # A deliberately slowed core that `bun perf self-test` must detect. Built on demand, from the library's other objects.
+  add_library(plasmid_slowed SHARED EXCLUDE_FROM_ALL csrc/api/read/read.c perf/native/slowed.c
+              $<FILTER:$<TARGET_OBJECTS:plasmid_core>,EXCLUDE,/api/read/read[.]c>)
   target_compile_definitions(plasmid_slowed PRIVATE plasmid_peek=plasmid_peek_unslowed)
   target_include_directories(plasmid_slowed PRIVATE csrc csrc/include)
   target_link_libraries(plasmid_slowed PRIVATE Threads::Threads)

@@ -1,6 +1,6 @@
 import { cpSync, existsSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { run, tail } from "../../scripts/command.ts";
+import { buildCore } from "../../scripts/build/setup.ts";
 import { builtLibrary, root } from "../../scripts/paths.ts";
 import { median } from "../stats/median.ts";
 import { type Budget, runPair, type Side } from "./pair.ts";
@@ -12,9 +12,9 @@ const ITERATIONS_VARIABLE = "PLASMID_PERF_TURNS";
 
 /** Builds a core whose `plasmid_peek` first runs a delay loop (perf/native/slowed.c). */
 async function slowedInC(): Promise<Side> {
-  const command = ["cmake", "--build", join(root, "build", "release"), "--target", "plasmid_slowed", "-j", "2"];
-  const { code, output } = await run(command, { timeoutMs: 600_000 });
-  if (code !== 0) throw new RevisionError(`${command.join(" ")} failed:\n${tail(output, 20)}`);
+  await buildCore("release", ["plasmid_slowed"]).catch((cause: Error) => {
+    throw new RevisionError(cause.message, { cause });
+  });
   return { ...thisTree(), library: join(root, "build", "release", "perf", "libplasmid_slowed.so") };
 }
 
