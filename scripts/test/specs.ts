@@ -60,7 +60,7 @@ export async function runSpecs(specs: readonly string[], options: SpecOptions = 
   const recorded = readTimes();
   const wallS = new Map(specs.map(spec => [spec, recorded[spec]?.[0] ?? guessWallS(spec)]));
   const ordered = specs.toSorted(
-    (a, b) => Number(runsAlone(a)) - Number(runsAlone(b)) || wallS.get(b)! - wallS.get(a)!,
+    (a, b) => Number(runsAlone(b)) - Number(runsAlone(a)) || wallS.get(b)! - wallS.get(a)!,
   );
   let doneCount = 0;
   const runOne = async (spec: string): Promise<Outcome> => {
@@ -75,9 +75,10 @@ export async function runSpecs(specs: readonly string[], options: SpecOptions = 
     return outcome;
   };
   const loadOf = (spec: string): number => (runsAlone(spec) ? Number.POSITIVE_INFINITY : 1);
-  const start = (spec: string): Promise<Outcome> => machine.run(loadOf(spec), () => runOne(spec));
-  const enqueue = (spec: string): Promise<Outcome> =>
-    spec.endsWith("/huge.spec.ts") ? hugeSpecs.run(1, () => start(spec)) : start(spec);
+  // A huge spec waits for the others in its slot. Otherwise it would queue again, and end the run on one core.
+  const start = (spec: string): Promise<Outcome> =>
+    spec.endsWith("/huge.spec.ts") ? hugeSpecs.run(1, () => runOne(spec)) : runOne(spec);
+  const enqueue = (spec: string): Promise<Outcome> => machine.run(loadOf(spec), () => start(spec));
   const { sharedMiBOf } = options;
   const outcomes = ordered.map(spec =>
     sharedMiBOf ? withSharedMemory(sharedMiBOf(spec), () => enqueue(spec)) : enqueue(spec),
@@ -97,8 +98,9 @@ export function progress(doneCount: number, total: number, seconds = process.upt
   return `[${String(doneCount).padStart(String(total).length)}/${total} ${clock}]`;
 }
 
-/** Most benchmark specs measure time, so they need an idle machine. */
-const runsAlone = (spec: string): boolean => /^spec\/perf\/(?!cli|dashboard|history|stats)/.test(spec);
+/** These benchmark specs measure time, so they need an idle machine. */
+const runsAlone = (spec: string): boolean =>
+  /^spec\/perf\/(compare\/pair|contention\/crowd|run\/(cpu-time|rounds))\.spec/.test(spec);
 
 /** The children of these specs are the project's own tools, which import any part of the sources. */
 const runsTools = (spec: string): boolean => /^spec\/(perf\/|scripts\/|prebuild\.)/.test(spec);

@@ -7,7 +7,7 @@ import { FIRST_NODE, NEWEST_NODE } from "../node/install.ts";
 import { nodeSpecs, runSpecsOnNode } from "../node/specs.ts";
 import type { Preset } from "../paths.ts";
 import { FEATURE_PROGRAMS, MAIN_PROGRAMS, type Program } from "../tools/programs.ts";
-import { buildTargets, runCoreGroups } from "./core.ts";
+import { runCoreGroups } from "./core.ts";
 import { quick } from "./environment.ts";
 import { MAIN_NODE_SPECS } from "./main-specs.ts";
 import { done, type Outcome, type Report } from "./report.ts";
@@ -20,6 +20,8 @@ export interface Stage {
   name: string;
   about: string;
   programs: readonly Program[];
+  /** CMake targets for the set-up. If the stage built them itself, its jobs would queue behind those of all others. */
+  targets?: readonly string[];
   /** A step's name is that of its stage, or starts with it and a colon. */
   run: (report: Report) => Promise<unknown>;
 }
@@ -27,13 +29,10 @@ export interface Stage {
 /** Outside `verify` and `features`, some files take minutes, so their timeouts are longer by this factor. */
 export const SLOW_FILES = 3;
 
-/** Creates a stage that builds the CMake `targets`, then runs the specs that tiers.ts assigns to it. */
+/** Creates a stage that runs the specs that tiers.ts assigns to it. */
 function specStage(name: Tier, about: string, programs: readonly Program[], targets: readonly string[] = []): Stage {
-  const runAll = async (): Promise<Outcome> => {
-    if (targets.length > 0) await buildTargets("release", targets);
-    return runSpecs(specsOf(name), { slowness: name === "features" ? 1 : SLOW_FILES });
-  };
-  return { name, about, programs, run: report => report.step(name, runAll) };
+  const runAll = (): Promise<Outcome> => runSpecs(specsOf(name), { slowness: name === "features" ? 1 : SLOW_FILES });
+  return { name, about, programs, targets, run: report => report.step(name, runAll) };
 }
 
 /** No `quick` environment is passed, because the sanitizer presets already select fewer repetitions. */
@@ -43,14 +42,17 @@ export function runAllCoreTests(preset: Preset): Promise<Outcome> {
 
 async function compareCounts(flag: string): Promise<Outcome> {
   if (Bun.which("valgrind") === null) return { passed: 0, skipped: 1, failures: [] };
-  await buildTargets("release", ["perf_counting", "perf_limits"]);
   const { code, output } = await machine.run(2, () => run([process.execPath, "perf/cli/main.ts", "gate", flag]));
   if (code === 0) return { ...done, note: output };
   return { passed: 0, failures: [{ name: "", output, rerun: `bun perf gate ${flag}` }] };
 }
 
-/** Jobs start in this order, so the stages with the longest ones come early. */
+/**
+ * Jobs start in this order, so the stages with the longest ones come early, and those with hundreds of short ones fill both
+ * cores at the end. The first has the specs that run alone, which would later have to wait for all running jobs.
+ */
 export const STAGES: readonly Stage[] = [
+  specStage("harness", "the tests of bun perf", ["valgrind", "redis-server", "numpy"], ["perf_tools"]),
   { name: "lint", about: "the linters and type checkers", programs: ["luacheck"], run: lintSteps },
   {
     name: "stepper",
@@ -73,20 +75,12 @@ export const STAGES: readonly Stage[] = [
     name: "counts",
     about: "instruction counts against the last release, and in a crowded store",
     programs: ["valgrind"],
+    targets: ["perf_counting", "perf_limits"],
     run: report =>
       Promise.all([
         report.step("counts: release", () => compareCounts("--release")),
         report.step("counts: crowds", () => compareCounts("--crowds")),
       ]),
-  },
-  {
-    name: "node",
-    about: `the library's specs on Node.js ${NEWEST_NODE}`,
-    programs: ["redis-server"],
-    run: report => {
-      const specs = nodeSpecs().filter(spec => !MAIN_NODE_SPECS.includes(spec));
-      return report.step("node", () => runSpecsOnNode(NEWEST_NODE, specs));
-    },
   },
   specStage("models", "model checks of the store's protocol and of memory order", ["spin", "relacy", "g++"]),
   specStage("views", `every view, release and slow consumer, on Bun and Node.js ${FIRST_NODE}`, ["openssl"]),
@@ -112,12 +106,20 @@ export const STAGES: readonly Stage[] = [
     "the stored data of all releases, and the names that have left the last one's API",
     MAIN_PROGRAMS,
   ),
-  specStage("features", "every spec that is neither in verify nor in another stage", [...FEATURE_PROGRAMS, "zig"]),
   specStage(
     "browser",
     "the server's page, also behind nginx, and the dashboard",
     ["chromium", "nginx", "redis-server"],
     ["perf_tools"],
   ),
-  specStage("harness", "the tests of bun perf", ["valgrind", "redis-server", "numpy"], ["perf_tools"]),
+  specStage("features", "every spec that is neither in verify nor in another stage", [...FEATURE_PROGRAMS, "zig"]),
+  {
+    name: "node",
+    about: `the library's specs on Node.js ${NEWEST_NODE}`,
+    programs: ["redis-server"],
+    run: report => {
+      const specs = nodeSpecs().filter(spec => !MAIN_NODE_SPECS.includes(spec));
+      return report.step("node", () => runSpecsOnNode(NEWEST_NODE, specs));
+    },
+  },
 ];

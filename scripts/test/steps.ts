@@ -22,16 +22,19 @@ export function commandArguments(): string[] {
 /**
  * Sets up the checkout, runs a command's steps, prints the summary and exits. The steps get a private directory in shared
  * memory, and fail if they leave files in it.
+ *
+ * @param targets the CMake targets that the steps need besides the library
  */
 export async function runCommand(
   command: string,
   programs: readonly Program[],
   steps: (report: Report) => Promise<unknown>,
+  targets: readonly string[] = [],
 ): Promise<never> {
   exitWithoutSharedMemory();
   const report = new Report(isCI);
   await Promise.all([
-    report.step("set-up", () => setUp().then(() => done)),
+    report.step("set-up", () => setUp(targets).then(() => done)),
     process.argv.includes(INSTALL) &&
       report.step("optional programs", () => installPrograms(programs).then(() => done)),
   ]);

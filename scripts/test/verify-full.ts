@@ -32,4 +32,5 @@ await runCommand(
   "full",
   stages.flatMap(stage => stage.programs),
   report => Promise.all(stages.map(stage => stage.run(report))),
+  [...new Set(stages.flatMap(stage => stage.targets ?? []))],
 );

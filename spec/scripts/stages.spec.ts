@@ -17,7 +17,7 @@ test("CI has the linters, the sanitizers, the stepper, the counts, Node.js and t
   const recorder = { step: async (name: string) => void names.push(name) } as unknown as Report;
   for (const stage of STAGES) await stage.run(recorder);
   expect(names.join("; ")).toMatch(
-    /^lint: .*; stepper; core: ASan.*; core: TSan; core: release build; counts: release; counts: crowds; node; models; views; .*compat; features; browser; harness$/,
+    /^harness; lint: .*; stepper; core: ASan.*; core: TSan; core: release build; counts: release; counts: crowds; models; views; .*compat; browser; features; node$/,
   );
   expect([...new Set(names.map(name => name.split(": ")[0]))]).toEqual(STAGES.map(({ name }) => name));
   const commands = readFileSync(join(root, ".ci/run"), "utf8").match(/(npm test|run verify).*/g);
