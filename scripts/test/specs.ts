@@ -123,7 +123,7 @@ export async function runSpec(spec: string, options: SpecOptions = {}): Promise<
     const unfinished = hasCrashed ? await firstUnfinished(spec, options, results) : undefined;
     failed.push({ status: "fail", name: unfinished ?? "(outside of its tests)", output: otherOutput });
   }
-  // Only the runner builds the bundle, but it takes no name pattern.
+  // Only the runner builds the bundle, but its command takes no name pattern and no other runtime.
   const needsRunner = isBundled && options.childBun === undefined && options.only?.(spec) === undefined;
   const rerun = needsRunner
     ? shellLine(env, [bun, "scripts/test/verify.ts", spec])

@@ -146,7 +146,6 @@ static inline int parts_of(const segment_view *view, part parts[PARTS]) {
 typedef struct shadow {
 	uint8_t *bytes;
 	uint64_t size;
-	uintptr_t changed_by; /* the instruction at which `step_to_change` last stopped */
 } shadow;
 
 /* Returns whether the segment has changed since the last check, and updates the shadow copy. */
@@ -260,7 +259,6 @@ static inline bool step_to_change(pid_t pid, const segment_view *view, shadow *l
 	for (uint32_t steps = 1;; steps++) {
 		if (steps % QUIET_STEPS == 0)
 			run_to_next_write(pid);
-		last->changed_by = next_instruction(pid);
 		if (!step(pid))
 			return false;
 		if (changed(view, last))
@@ -289,15 +287,6 @@ static inline bool run_to(pid_t pid, uintptr_t address) {
 	(void)pid, (void)address;
 	return false;
 #endif
-}
-
-/* Only the main thread is traced. Another one that ran into the breakpoint of `run_to` would kill the process. */
-static inline bool has_threads(pid_t pid) {
-	char path[40];
-	struct stat info;
-	snprintf(path, sizeof path, "/proc/%d/task", (int)pid);
-	CHECK(stat(path, &info) == 0);
-	return info.st_nlink > 3;
 }
 
 /* Whether to test a death at this point. A quick run skips most later points, which only operations with repeated steps

@@ -1819,30 +1819,17 @@ static void wait_for_death(plasmid_store *of) {
 	} while (stats.clients > 1);
 }
 
-/* For each change of the last operation that was stepped through, the instruction that made it. */
-static uintptr_t changed_by[MAX_POINTS];
-/* Whether that operation ran in a process with a single thread. */
-static bool was_alone;
-
-/* Runs the process until it has made that many changes, or has paused. Returns whether it has made them. With `skips`, it runs at full
- * speed to each instruction that made a change before, which fails if this run takes another path. */
-static bool make_changes(pid_t pid, const segment_view *view, uint32_t count, bool skips) {
+/* Runs the process until it has made that many changes, or has paused. */
+static void make_changes(pid_t pid, const segment_view *view, uint32_t count) {
 	shadow last = {0};
-	uint32_t made = 0;
 	changed(view, &last);
-	if (skips)
-		while (made < count && run_to(pid, changed_by[made]) && step(pid))
-			made += changed(view, &last);
-	else
-		while (made < count && step_to_change(pid, view, &last))
-			made++;
+	while (count > 0 && step_to_change(pid, view, &last))
+		count--;
 	free(last.bytes);
-	return made == count;
 }
 
-/* Kills the process with SIGKILL at that change, and examines the store itself. The kernel drops the locks of the process. Returns whether
- * the process reached the change. */
-static bool kill_really(uint32_t change, bool skips) {
+/* Kills the process with SIGKILL at that change, and examines the store itself. The kernel drops the locks of the process. */
+static void kill_really(uint32_t change) {
 	segment_view view;
 	picture before;
 	int status;
@@ -1851,7 +1838,7 @@ static bool kill_really(uint32_t change, bool skips) {
 	pid_t pid = start_child(stepped, true);
 	CHECK(view_segment(name, &view));
 	take_picture(&view, &before);
-	bool is_reached = make_changes(pid, &view, change, skips);
+	make_changes(pid, &view, change);
 	end_child(pid);
 	pid = fork();
 	CHECK(pid >= 0);
@@ -1873,7 +1860,6 @@ static bool kill_really(uint32_t change, bool skips) {
 	end_child(survivor);
 	leave_segment(&view);
 	CHECK(plasmid_destroy(DIRECTORY, name) == 0);
-	return is_reached;
 }
 
 /* Checks that the state after each death is between the states before and after the operation. */
@@ -1936,11 +1922,9 @@ static uint32_t step_through(const operation *what) {
 	changed(&view, &last);
 	while (step_to_change(pid, &view, &last)) {
 		CHECK(points < MAX_POINTS);
-		changed_by[points] = last.changed_by;
 		all[points] = is_examined(points) ? look_at_death(&view, &before, points) : (findings){0};
 		points++;
 	}
-	was_alone = !has_threads(pid);
 	take_picture(&view, &after);
 	between(all, points, &before, &after);
 	end_child(pid);
@@ -1988,8 +1972,7 @@ static uint32_t step_through_making(void) {
 static uint32_t step_and_kill(const operation *what, uint32_t *kills) {
 	uint32_t points = step_through(what), most = getenv("PLASMID_TEST_QUICK") == NULL ? 8 : 2;
 	for (uint32_t at = 1; what->dead == NULL && at <= points; at += 1 + points / (most - 1), ++*kills)
-		if (!was_alone || !kill_really(at, true))
-			kill_really(at, false);
+		kill_really(at);
 	return points;
 }
 
