@@ -12,7 +12,7 @@ const ITERATIONS_VARIABLE = "PLASMID_PERF_TURNS";
 
 /** Builds a core whose `plasmid_peek` first runs a delay loop (perf/native/slowed.c). */
 async function slowedInC(): Promise<Side> {
-  await buildCore("release", ["plasmid_slowed"]).catch((cause: Error) => {
+  await buildCore("release", ["plasmid_slowed"], { timeoutMs: 600_000 }).catch((cause: Error) => {
     throw new RevisionError(cause.message, { cause });
   });
   return { ...thisTree(), library: join(root, "build", "release", "perf", "libplasmid_slowed.so") };

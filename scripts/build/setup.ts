@@ -21,8 +21,17 @@ export async function installPackages(): Promise<boolean> {
 /** The inputs of the native build. */
 const SOURCES = ["CMake*", "csrc/**/*", "spec/csrc/**/*", "spec/soak/*.c", "perf/native/**/*"];
 
+/** The limits of each CMake command. */
+interface Limits {
+  timeoutMs?: number;
+}
+
 /** Configures a preset, and builds its library and the given targets. Returns whether the library has changed. */
-export async function buildCore(preset: Preset, targets: readonly string[] = []): Promise<boolean> {
+export async function buildCore(
+  preset: Preset,
+  targets: readonly string[] = [],
+  limits: Limits = {},
+): Promise<boolean> {
   const library = builtLibrary(preset);
   // Even a no-op CMake build takes two seconds. Skip it if the stamp file lists the same source hash and targets.
   const stamp = join(root, "build", preset, ".built");
@@ -36,10 +45,11 @@ export async function buildCore(preset: Preset, targets: readonly string[] = [])
   if (missing) throw new SetupError(missing);
   const before = modifiedAt(library);
   mkdirSync(join(root, "build"), { recursive: true });
-  await cmake(["--preset", preset], preset);
+  await cmake(["--preset", preset], preset, limits);
   await cmake(
     ["--build", "--preset", preset, "-j", String(availableParallelism()), "--target", "plasmid", ...targets],
     preset,
+    limits,
   );
   writeFileSync(stamp, [sources, ...(isCurrent ? built : []), ...targets].join("\n"));
   return modifiedAt(library) !== before;
@@ -99,10 +109,10 @@ async function step(name: string, work: () => Promise<boolean>): Promise<void> {
   console.error(`set-up  ${name.padEnd(10)}${changed ? "done" : "up to date"}, ${seconds} s`);
 }
 
-async function cmake(args: string[], preset: Preset): Promise<void> {
+async function cmake(args: string[], preset: Preset, limits: Limits): Promise<void> {
   // Lock the build directory: concurrent commands in one checkout would corrupt each other's builds.
   const lock = Bun.which("flock") ? ["flock", join(root, "build", `.${preset}.lock`)] : [];
-  const { code, output } = await run([...lock, "cmake", ...args]);
+  const { code, output } = await run([...lock, "cmake", ...args], limits);
   if (code !== 0) throw new SetupError(`cmake ${args.join(" ")} failed:\n${tail(output, 40)}`);
 }
 
