@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 HERE = Path(__file__).resolve().parent
-VERSION = "0.10.0"
+VERSION = "0.11.0"
 STEM = f"plasmid_store-{VERSION}"
 INFO = f"{STEM}.dist-info"
 METADATA = f"""\

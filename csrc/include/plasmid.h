@@ -55,7 +55,7 @@ extern "C" {
 #define PLASMID_API __attribute__((visibility("default")))
 
 /* The version of the package: major * 1,000,000 + minor * 1,000 + patch. */
-#define PLASMID_VERSION 10000
+#define PLASMID_VERSION 11000
 
 /* The result of a release that has to wait for the lock. */
 #define PLASMID_POSTPONED 3

@@ -27,7 +27,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: plasmid
-          image: registry.example.com/plasmid:0.10.0 # built from deploy/Dockerfile
+          image: registry.example.com/plasmid:0.11.0 # built from deploy/Dockerfile
           args:
             - features
             - --capacity=1GiB

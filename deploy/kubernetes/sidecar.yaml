@@ -26,7 +26,7 @@ spec:
       initContainers:
         # A sidecar: it is ready before the application starts, and stops after it.
         - name: plasmid
-          image: registry.example.com/plasmid:0.10.0 # built from deploy/Dockerfile
+          image: registry.example.com/plasmid:0.11.0 # built from deploy/Dockerfile
           restartPolicy: Always
           args:
             - main

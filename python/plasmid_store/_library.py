@@ -100,7 +100,7 @@ class Stats(ctypes.Structure):
 
 
 # Constants of plasmid.h, without the PLASMID_ prefix. spec/python/bindings.spec.ts checks them.
-VERSION = 10_000
+VERSION = 11_000
 OPEN_EXISTING, OPEN_LAST_CLOSE, OPEN_WARN = 1, 2, 64
 OPEN_EXPLICIT, OPEN_DEFAULT_CAPACITY, OPEN_SEPARATE_READS = 128, 512, 16384
 ITEM_REPLACE, ITEM_PIN, ITEM_PIN_NAME, ITEM_RAW, ITEM_TRANSIENT = 1, 2, 8, 32, 64

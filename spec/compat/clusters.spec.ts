@@ -50,7 +50,9 @@ describe.skipIf(withoutDirectory || !LAST_RELEASE.runs)(`a cluster of release ${
     const inner = (await Bun.spawn(app.command("fill.js", a.path, b.path), { env }).stdout.text()).trim();
 
     await stop(oldA);
-    await expect(startNode(root, redis, a, "a")).rejects.toThrow(/node b at \S+ has release 0\.9\.0/);
+    await expect(startNode(root, redis, a, "a")).rejects.toThrow(
+      new RegExp(`node b at \\S+ has release ${LAST_RELEASE.name}.0`),
+    );
     expect(await redis.command("KEYS", `${prefixOf("main")}*`)).toEqual([]);
     // The refused server has left the store to its release.
     await using againA = await startNode(last.path, redis, a, "a");

@@ -33,10 +33,10 @@ describe("messages of all releases", () => {
 
   test("cover every type of the released format", () => {
     const table = readFileSync(join(root, "docs/internals/format.md"), "utf8").matchAll(/^\| (-?\d+) \| [^|]+ \|/gm);
-    const released = new Set([...table].map(([, type]) => Number(type)).filter(type => type < 56 || type > 79));
+    const released = new Set([...table].map(([, type]) => Number(type)).filter(type => type < 58 || type > 79));
     const seen = new Set(messages.flatMap(({ bytes }) => typesOf(Uint8Array.fromHex(bytes))));
-    // Only the kept stores contain references, and 47 is the shared buffer.
-    const missing = [...released].filter(type => !seen.has(type) && type !== 4 && type !== 47);
+    // Only the kept stores contain references, 47 is the shared buffer, and Bun, which records, cannot create 57.
+    const missing = [...released].filter(type => !seen.has(type) && ![4, 47, 57].includes(type));
     expect(missing).toEqual([]);
     expect(seen.size).toBeGreaterThan(40);
   });

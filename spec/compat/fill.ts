@@ -207,8 +207,6 @@ async function fillNode(): Promise<void> {
   await using pool = await Pool.connect(name, { directory, code: true });
   const input = pool.store.put(Uint8Array.of(1));
   const first = add.submit(input, 10);
-  // In 0.9, the arguments and the code that only lineage retains end with a killed server.
-  for (const { ref } of [...pool.store.objects()]) if (!String(first).startsWith(ref.slice(0, 40))) pool.store.pin(ref);
   pool.store.put([add.submit(first, 100)], { name: "results", pin: true });
   add.submit(input, 0);
   while (pool.progress().done < 3) await Bun.sleep(10);

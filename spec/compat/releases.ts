@@ -1,4 +1,13 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 
@@ -99,10 +108,15 @@ export class Release {
     return { entry: join(directory, "src", "index.ts"), library };
   }
 
-  /** Copies a recorded store into `directory`, as from a backup, under the name `as`. Returns its file. */
+  /**
+   * Copies a recorded store into `directory` under the name `as`, and returns its file. Since 0.10, the copy of a store
+   * whose process was killed is refused, so the file is made to pass for the one that the process had open.
+   */
   restoreStore(directory: string, name: string, as: string = name): string {
     const file = join(directory, `${encodeURIComponent(as)}.plasmid`);
-    writeFile(file, this.read(`${fixtureOf(name)}.plasmid`));
+    const bytes = this.read(`${fixtureOf(name)}.plasmid`);
+    writeFile(file, bytes);
+    if (this.isAtLeast("0.10")) writeFile(file, withInode(bytes, statSync(file, { bigint: true }).ino));
     return file;
   }
 
@@ -161,6 +175,7 @@ export const LATER_RELEASES: readonly Release[] = [
   new Release("0.7", { commit: "9360dcea", layout: 7, messageFormat: 3 }),
   new Release("0.8", { commit: "d1599e1c", layout: 7, messageFormat: 3 }),
   new Release("0.9", { commit: "552c3ec2", layout: 7, messageFormat: 3, sharing: 1 }),
+  new Release("0.10", { commit: "a0a24390", layout: 7, messageFormat: 3, sharing: 2 }),
 ];
 
 export const RELEASES: readonly Release[] = [FIRST_RELEASE, ...LATER_RELEASES];
@@ -181,6 +196,17 @@ export function releaseOf(given: string | undefined): Release {
 /** The name of a store's fixtures, without an extension. */
 export function fixtureOf(store: string): string {
   return store.replaceAll("/", "-");
+}
+
+/** Writes an inode number into the client records of a segment; see csrc/segment/layout/layout.h. */
+function withInode(segment: Uint8Array, inode: bigint): Uint8Array {
+  const [MAX_CLIENTS, CLIENTS_AT, RECORD_BYTES, RECORD_FILE] = [36, 48, 192, 12];
+  const view = new DataView(segment.buffer, segment.byteOffset);
+  for (let i = 0; i < view.getUint32(MAX_CLIENTS, true); i++) {
+    const at = view.getUint32(CLIENTS_AT, true) + i * RECORD_BYTES + RECORD_FILE;
+    if (view.getUint32(at) !== 0) view.setUint32(at, Number(BigInt.asUintN(32, inode)), true);
+  }
+  return segment;
 }
 
 function writeFile(path: string, data: Uint8Array | string): void {

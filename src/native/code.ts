@@ -38,7 +38,7 @@ export const Code = {
 } as const;
 
 /** `PLASMID_VERSION` of the core that belongs to this package. */
-export const CORE_VERSION = 10_000;
+export const CORE_VERSION = 11_000;
 
 /** The values of the C enum `plasmid_item_flag` in plasmid.h. */
 export const ItemFlag = {

@@ -53,7 +53,7 @@
 #define PM_LAYOUT_VERSION 7u
 /* The *sharing number*: processes can share a store only if theirs are equal; see process/sharing.h. Increment it, and
  * the one in src/tasks/protocol.json, if a release changes what they expect of each other. */
-#define PM_SHARING 2u
+#define PM_SHARING 3u
 /* These replace plan.layout once the store has tables for spilling that its plan lacks: the first after it has adopted
  * spilling or has overflowed, and the second after it has done both. */
 #define PM_VERSION_LATE_SPILL (PM_LAYOUT_VERSION | 0x100u)
