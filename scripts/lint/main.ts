@@ -32,7 +32,7 @@ export const linters: Linter[] = [
   { name: "ruff", inputs: /\.(py|toml)$/, lint: lintPython },
   { name: "pyright", inputs: /\.py$|^pyrightconfig\.json$/, lint: () => checkPythonTypes() },
   { name: "systems", inputs: /^(src|scripts)\//, lint: lintSystems },
-  { name: "regexes", inputs: /^(src|scripts)\//, lint: lintRegexes },
+  { name: "regexes", inputs: /^(src|scripts)\//, lint: (_write, changed) => lintRegexes(changed) },
 ];
 
 function tsc(project: string): Promise<CommandResult> {

@@ -26,9 +26,11 @@ export function slowRegexesIn(file: string, text: string): string[] {
 }
 
 /** Checks the package's regular expressions for superlinear time, since nearly all their input may be untrusted. */
-export async function lintRegexes(): Promise<CommandResult> {
+export async function lintRegexes(changed?: readonly string[]): Promise<CommandResult> {
   const findings: string[] = [];
-  for (const file of [...new Bun.Glob("src/**/*.{ts,js}").scanSync(root)].sort())
+  const files = [...new Bun.Glob("src/**/*.{ts,js}").scanSync(root)].sort();
+  const hasNewRules = changed?.some(path => path.startsWith("scripts/lint/"));
+  for (const file of changed === undefined || hasNewRules ? files : files.filter(file => changed.includes(file)))
     findings.push(...slowRegexesIn(file, await Bun.file(join(root, file)).text()));
   return { code: findings.length > 0 ? 1 : 0, output: findings.map(finding => `${finding}\n`).join("") };
 }

@@ -59,7 +59,7 @@ export function nodeSpecs(): string[] {
 
 let environment: Promise<Environment> | undefined;
 
-interface NodeOptions extends Pick<SpecOptions, "env" | "only" | "sharedMiBOf"> {
+interface NodeOptions extends Pick<SpecOptions, "env" | "only" | "schedule" | "sharedMiBOf"> {
   /** The tests that do not apply with `env`. */
   tests?: readonly ExceptedTests[];
 }

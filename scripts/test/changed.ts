@@ -1,71 +1,35 @@
 import { readFileSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { dirname, join } from "node:path";
 import { run } from "../command.ts";
 import { root } from "../paths.ts";
-import { tierOf } from "./tiers.ts";
 
 /**
  * Returns the files changed or added since this branch forked from `main`. On `main`, or if it does not exist, returns
- * the files with uncommitted changes. If nothing has changed, returns the files of the last commit.
+ * the files with uncommitted changes. If nothing has changed, returns the files of the last commit. Each has its diff,
+ * which is empty for an untracked file.
  */
-export async function changedFiles(): Promise<string[]> {
+export async function changedFiles(): Promise<Map<string, string>> {
   const fork = await run(["git", "merge-base", "main", "HEAD"]);
   const base = fork.code === 0 ? fork.output.trim() : "HEAD";
-  const changed = await namesFrom(["git", "diff", "--name-only", "-z", base]);
-  const added = await namesFrom(["git", "ls-files", "--others", "--exclude-standard", "-z"]);
-  if (changed.length + added.length > 0) return [...new Set([...changed, ...added])].sort();
-  return await namesFrom(["git", "show", "--name-only", "--format=", "-z", "HEAD"]);
+  const changes = await changesIn("diff", base);
+  for (const path of await namesFrom("ls-files", "--others", "--exclude-standard")) changes.set(path, "");
+  return changes.size > 0 ? changes : await changesIn("show", "--format=", "HEAD");
 }
 
-async function namesFrom(command: string[]): Promise<string[]> {
-  const { code, output } = await run(command);
-  if (code !== 0) throw new Error(`${command.join(" ")} failed: ${output}`);
-  return output.split("\0").slice(0, -1);
+async function changesIn(...command: string[]): Promise<Map<string, string>> {
+  const changes = new Map<string, string>();
+  for (const path of await namesFrom(...command, "--name-only")) changes.set(path, await git(...command, "--", path));
+  return changes;
 }
 
-/** Maps a top-level path to the specs that read its files without importing them. */
-const READERS: Readonly<Record<string, string>> = {
-  "README.md": "spec/{docs,links}.spec.ts",
-  docs: "spec/{docs,links,reliability}.spec.ts",
-  csrc: "spec/{layers.spec.ts,fingerprint.spec.ts,native/*}",
-  src: "spec/layers.spec.ts",
-  perf: "spec/layers.spec.ts",
-};
-
-/**
- * Returns the specs related to the changed files, in groups from most to least related: changed specs; specs named
- * after a changed file; specs that import one directly; specs of the same feature (`spec/cache/` for `src/cache/`); and
- * specs of `verify` and `features` that import one indirectly, with one group per import distance.
- */
-export function nearestSpecs(changed: readonly string[], tree = root): string[][] {
-  const files = [...new Bun.Glob("{examples,perf,scripts,spec,src}/**/*.ts").scanSync(tree)].sort();
-  const isSpec = (path: string): boolean => path.endsWith(".spec.ts");
-  const specs = files.filter(isSpec);
-  const matching = (pattern: string): string[] => specs.filter(spec => new Bun.Glob(pattern).match(spec));
-  const featureOf = (path: string): string => path.replace(/^(src|spec)\//, "").split(/[/.]/)[0]!;
-  const [, direct = [], ...indirect] = [...levels(changed, importersIn(files, tree))].map(level =>
-    level.filter(isSpec),
-  );
-  const sameName = changed.flatMap(path => matching(`spec/${featureOf(path)}/**/${basename(path, ".ts")}.spec.ts`));
-  const readers = changed.flatMap(path => READERS[path.split("/")[0]!] ?? []).flatMap(matching);
-  const ofFeature = changed.flatMap(path => matching(`spec/${featureOf(path)}{.spec.ts,/**}`));
-  const distant = indirect.map(level => level.filter(spec => ["verify", "features"].includes(tierOf(spec))));
-  return [specs.filter(spec => changed.includes(spec)), [...sameName, ...readers], direct, ofFeature, ...distant];
+async function namesFrom(...command: string[]): Promise<string[]> {
+  return (await git(...command, "-z")).split("\0").slice(0, -1);
 }
 
-/** Matches imports, and also scripts that specs spawn by a relative path. */
-const RELATIVE_PATH = /"(\.\.?\/[^"\n]+\.(?:ts|lua))"/g;
-
-/** Maps each TypeScript or Lua file to those that import it. */
-function importersIn(files: readonly string[], tree: string): Map<string, Set<string>> {
-  const importers = new Map<string, Set<string>>();
-  for (const path of files) {
-    for (const [, specifier] of readFileSync(join(tree, path), "utf8").matchAll(RELATIVE_PATH)) {
-      const imported = join(dirname(path), specifier!);
-      importers.set(imported, (importers.get(imported) ?? new Set()).add(path));
-    }
-  }
-  return importers;
+async function git(...command: string[]): Promise<string> {
+  const { code, output } = await run(["git", ...command]);
+  if (code !== 0) throw new Error(`git ${command.join(" ")} failed: ${output}`);
+  return output;
 }
 
 /**

@@ -17,6 +17,15 @@ export function specsBelow(directory: string): string[] {
   return [...new Bun.Glob(`${directory}/**/*.spec.ts`).scanSync(root)].sort();
 }
 
+/** Decides which specs of a run start, and in which order. */
+export interface Schedule {
+  /** Specs with a higher priority start first. */
+  priorityOf(spec: string): number;
+  /** Called when it is the spec's turn. Returns whether it runs. */
+  admit(spec: string): boolean;
+  finish(spec: string, time: Time, hasPassed: boolean): void;
+}
+
 export interface SpecOptions {
   env?: Environment;
   /** The command that starts Bun. Default: the running executable. */
@@ -31,6 +40,8 @@ export interface SpecOptions {
   only?: (spec: string) => string | undefined;
   /** Returns how much shared memory a file needs, in MiB. Default: files start regardless of the free space. */
   sharedMiBOf?: (spec: string) => number;
+  /** Default: all specs run, longest first, so that the run does not end with one long file on one core. */
+  schedule?: Schedule;
 }
 
 /** A spec file that takes longer is assumed to hang. */
@@ -54,17 +65,20 @@ export function specCommand(
   return [...bun, "test", `./${spec}`, `--timeout=${TEST_TIMEOUT_MS * slowness}`, ...filter];
 }
 
-/** Runs spec files concurrently, longest first, so that the run does not end with one long file on one core. */
+/** Runs spec files concurrently. */
 export async function runSpecs(specs: readonly string[], options: SpecOptions = {}): Promise<Outcome> {
   if (specs.length === 0) throw new Error("there are no specs to run");
   const recorded = readTimes();
-  const wallS = new Map(specs.map(spec => [spec, recorded[spec]?.[0] ?? guessWallS(spec)]));
-  const ordered = specs.toSorted(
-    (a, b) => Number(runsAlone(b)) - Number(runsAlone(a)) || wallS.get(b)! - wallS.get(a)!,
-  );
+  const { schedule, sharedMiBOf } = options;
+  const priorityOf = (spec: string): number =>
+    schedule?.priorityOf(spec) ?? (runsAlone(spec) ? Number.MAX_VALUE : (recorded[spec]?.[0] ?? guessWallS(spec)));
+  const priorities = new Map(specs.map(spec => [spec, priorityOf(spec)]));
+  const ordered = specs.toSorted((a, b) => priorities.get(b)! - priorities.get(a)!);
   let doneCount = 0;
   const runOne = async (spec: string): Promise<Outcome> => {
+    if (schedule?.admit(spec) === false) return sumOf([]);
     const outcome = await runSpec(spec, options);
+    schedule?.finish(spec, outcome.time, outcome.failures.length === 0);
     const [wall, cpu] = outcome.time.map(seconds => seconds.toFixed(1));
     console.log(`  ${progress(++doneCount, specs.length)} ${spec}: ${tally(outcome)}, ${wall} s (CPU ${cpu} s)`);
     // Print failures immediately too, because an interrupted run has no summary.
@@ -79,7 +93,6 @@ export async function runSpecs(specs: readonly string[], options: SpecOptions = 
   const start = (spec: string): Promise<Outcome> =>
     spec.endsWith("/huge.spec.ts") ? hugeSpecs.run(1, () => runOne(spec)) : runOne(spec);
   const enqueue = (spec: string): Promise<Outcome> => machine.run(loadOf(spec), () => start(spec));
-  const { sharedMiBOf } = options;
   const outcomes = ordered.map(spec =>
     sharedMiBOf ? withSharedMemory(sharedMiBOf(spec), () => enqueue(spec)) : enqueue(spec),
   );
@@ -87,7 +100,7 @@ export async function runSpecs(specs: readonly string[], options: SpecOptions = 
 }
 
 /** For a file that has never run here. The slow ones start servers, workers or other programs. */
-function guessWallS(spec: string): number {
+export function guessWallS(spec: string): number {
   const text = readFileSync(join(root, spec), "utf8");
   return text.length / 4000 + (/Cluster|Scene|Serve|Pool|Python|Bun\.spawn|run(Example|Program)/.test(text) ? 10 : 0);
 }

@@ -1,4 +1,4 @@
-/** The cost of each test in its last run in this checkout. It decides the order of specs, and what `check` selects. */
+/** The cost of each test in its last run in this checkout. It decides the order of specs, and what `check` runs. */
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { root } from "../paths.ts";

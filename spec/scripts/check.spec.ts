@@ -1,6 +1,9 @@
-import { expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
-import { nearestCoreTests, nearestSpecs } from "../../scripts/test/changed.ts";
+import { run } from "../../scripts/command.ts";
+import { Budget } from "../../scripts/test/budget.ts";
+import { nearestCoreTests } from "../../scripts/test/changed.ts";
+import { relatedSpecs } from "../../scripts/test/related-specs.ts";
 import { choose, readTimes, recordTimes } from "../../scripts/test/times.ts";
 import { temporaryTree } from "./tree.ts";
 
@@ -34,7 +37,12 @@ test("a changed C file selects the tests closest to it", () => {
   expect(near("src/index.ts", "docs/guides/objects.md")).toEqual([]);
 });
 
-test("a changed TypeScript file selects its own spec, its importers, its feature, then indirect importers", () => {
+async function related(tree: string, ...changed: string[]) {
+  const scores = await relatedSpecs(new Map(changed.map(path => [path, ""])), tree);
+  return new Budget(scores, 0).left;
+}
+
+test("a changed TypeScript file selects its own spec, its importers, its feature, then indirect importers", async () => {
   using tree = temporaryTree({
     "src/cache/tags.ts": "",
     "src/cache/index.ts": 'import "./tags.ts";',
@@ -44,22 +52,79 @@ test("a changed TypeScript file selects its own spec, its importers, its feature
     "spec/cache/model.spec.ts": "",
     "spec/server/direct.spec.ts": 'import "../../src/cache/tags.ts";',
     "spec/keyv/keyv.spec.ts": 'import "../../src/keyv/index.ts";',
-    "spec/keyv/soak.spec.ts": 'import "../../src/keyv/index.ts";',
     "spec/sync/lock.spec.ts": 'import "../../src/sync/index.ts";',
     "spec/docs.spec.ts": "",
     "spec/python/store.spec.ts": "",
   });
-  const near = (...changed: string[]) => [...new Set(nearestSpecs(changed, tree.path).flat())];
-  expect(near("src/cache/tags.ts")).toEqual([
+  expect(await related(tree.path, "src/cache/tags.ts")).toEqual([
     "spec/cache/tags.spec.ts",
     "spec/server/direct.spec.ts",
     "spec/cache/model.spec.ts",
     "spec/keyv/keyv.spec.ts",
   ]);
-  expect(near("spec/keyv/soak.spec.ts")).toEqual(["spec/keyv/soak.spec.ts", "spec/keyv/keyv.spec.ts"]);
-  expect(near("README.md")).toEqual(["spec/docs.spec.ts"]);
-  expect(near("python/plasmid_store/_store.py")).toEqual(["spec/python/store.spec.ts"]);
-  expect(near("LICENSE")).toEqual([]);
+  expect(await related(tree.path, "spec/keyv/keyv.spec.ts")).toEqual(["spec/keyv/keyv.spec.ts"]);
+  expect(await related(tree.path, "README.md")).toEqual(["spec/docs.spec.ts"]);
+  expect(await related(tree.path, "python/plasmid_store/_store.py")).toEqual(["spec/python/store.spec.ts"]);
+  expect(await related(tree.path, "src/sync/removed.ts")).toEqual(["spec/sync/lock.spec.ts"]);
+  expect(await related(tree.path, "LICENSE")).toEqual([]);
+});
+
+describe("among specs that import only the index, the closest is", () => {
+  const FEATURE = {
+    "src/tasks/index.ts": 'import "./map.ts";',
+    "src/tasks/window.ts": "export const maxInFlight = 4;",
+    "spec/tasks/actors.spec.ts": 'import "../../src/tasks/index.ts";',
+    "spec/tasks/map.spec.ts": 'import "../../src/tasks/index.ts";',
+  };
+
+  test("that of the file's importer", async () => {
+    using tree = temporaryTree({ ...FEATURE, "src/tasks/map.ts": 'import "./window.ts";' });
+    expect((await related(tree.path, "src/tasks/window.ts"))[0]).toBe("spec/tasks/map.spec.ts");
+    expect((await related(tree.path, "src/tasks/window.node.ts"))[0]).toBe("spec/tasks/map.spec.ts");
+  });
+
+  test("the one that uses its words", async () => {
+    using tree = temporaryTree({ ...FEATURE, "spec/tasks/pacing.spec.ts": "pool.map(f, { maxInFlight: 2 });" });
+    expect((await related(tree.path, "src/tasks/window.ts"))[0]).toBe("spec/tasks/pacing.spec.ts");
+  });
+
+  test("the one that was changed with it, also under earlier names", async () => {
+    using tree = temporaryTree(FEATURE);
+    const script = `commit() { git add -A; git -c user.name=a -c user.email=a@b commit -qm "$1"; }
+      git init -q; commit start
+      echo 1 >src/tasks/a.ts; echo 2 >spec/tasks/b.spec.ts; commit feature
+      mv src/tasks/a.ts src/tasks/c.ts; mv spec/tasks/b.spec.ts spec/tasks/y.spec.ts; commit rename
+      mv spec/tasks/y.spec.ts spec/tasks/z.spec.ts; commit again`;
+    expect(await run(["sh", "-ec", script], { cwd: tree.path })).toMatchObject({ code: 0 });
+    expect((await related(tree.path, "src/tasks/c.ts"))[0]).toBe("spec/tasks/z.spec.ts");
+  });
+});
+
+describe("the budget of specs", () => {
+  const scores = new Map(Object.entries({ far: 0.2, near: 1, own: Number.POSITIVE_INFINITY, cheap: 0.8 }));
+  const costs = { far: 1, near: 8, own: 20, cheap: 1 };
+  const budgetOf = (limitS: number) => new Budget(scores, limitS, spec => costs[spec as keyof typeof costs]);
+
+  test("prefers close specs, and among similar ones the cheap", () => {
+    const budget = budgetOf(10);
+    const order = budget.left.sort((a, b) => budget.priorityOf(b) - budget.priorityOf(a));
+    expect(order).toEqual(["own", "cheap", "near", "far"]);
+  });
+
+  test("always admits a file's own spec, and counts what specs have really cost", () => {
+    const budget = budgetOf(10);
+    expect([budget.admit("own"), budget.admit("cheap")]).toEqual([true, false]);
+    budget.finish("own", [3, 3], true);
+    expect([budget.admit("near"), budget.admit("far")]).toEqual([false, true]);
+    expect(budget.left).toEqual(["near", "cheap"]);
+  });
+
+  test("admits nothing after a failure", () => {
+    const budget = budgetOf(100);
+    budget.admit("near");
+    budget.finish("near", [1, 1], false);
+    expect([budget.admit("own"), budget.admit("far")]).toEqual([false, false]);
+  });
 });
 
 test("a check runs changed and unknown tests first, and then the quickest, within its time limit", () => {
