@@ -169,7 +169,7 @@ export interface DamagedObject {
   readonly recovered: boolean;
 }
 
-/** The caller would wait for itself: for a lock that it holds, a value that it is computing, or an actor that waits for it. */
+/** The caller would wait for itself: for a lock that it holds, or a value that it is computing. */
 export declare class DeadlockError extends StoreError {
   readonly code: "ERR_PLASMID_DEADLOCK";
   constructor(what: string, context?: FailureContext, advice?: string);

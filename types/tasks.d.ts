@@ -329,7 +329,7 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
    * `drain: false` cancels them at once, also during an earlier `close`. `drain: true` leaves the store open for reading
    * results, until a later `close()`.
    *
-   * Disposal closes the pool too, but if a wait has just failed, it first cancels the calls that are being waited for.
+   * Disposal does the same as `close()`, also when an error ends its block.
    *
    * @throws (rejects) UnfinishedCallsError, after the pool has closed; InvalidArgumentError
    * @example
@@ -339,7 +339,6 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
    * ```
    */
   close(options?: CloseOptions): Promise<void>;
-  /** Like `close`, but if a wait has just failed, it first cancels the calls that are being waited for. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -448,7 +447,7 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
    * `drain: false` cancels them at once, also during an earlier `close`. `drain: true` leaves the store open for reading
    * results, until a later `close()`.
    *
-   * Disposal closes the pool too, but if a wait has just failed, it first cancels the calls that are being waited for.
+   * Disposal does the same as `close()`, also when an error ends its block.
    *
    * @throws (rejects) UnfinishedCallsError, after the pool has closed; InvalidArgumentError
    * @example
@@ -458,7 +457,6 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
    * ```
    */
   close(options?: CloseOptions): Promise<void>;
-  /** Like `close`, but if a wait has just failed, it first cancels the calls that are being waited for. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -486,7 +484,7 @@ export declare abstract class PoolClient {
    * of values.
    *
    * @throws (rejects) TaskError, WorkerDiedError, TaskCancelledError, TaskUnknownError; for an actor's call,
-   * ActorDiedError and DeadlockError; the errors of `Store.get`.
+   * ActorDiedError; the errors of `Store.get`.
    * @example
    * ```ts
    * const value = await pool.get(double.submit(21));

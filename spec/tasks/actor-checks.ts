@@ -1,28 +1,35 @@
 /** The tests of deadlocks and progress, which run on each kind of pool and on each route through a cluster. */
 import { expect, test } from "bun:test";
-import { DeadlockError } from "../../src/index.ts";
 import type { ActorOptions, ActorProxy, ConnectedPool, Pool, Progress } from "../../src/tasks/index.ts";
 import { until } from "../support/until.ts";
-import { Cycler, type Cyclic } from "./cyclic-actors.ts";
+import type { Cyclic, Relay } from "./cyclic-actors.ts";
 import { errorOf } from "./pool-kinds.ts";
 
 export type CreateCycler = (options?: ActorOptions<[]>) => Promise<ActorProxy<Cyclic>>;
 
-export function testDeadlocks(create: CreateCycler, createOther = create): void {
-  test("the call that closes a cycle of actors throws DeadlockError, and they go on", async () => {
+/** Collects the cycles that pools warn of. */
+export function watchCycles(): string[] & Disposable {
+  const cycles: string[] = [];
+  const listener = ({ message }: Error) =>
+    cycles.push(...(/may be deadlocked: (.*?)\. Make/.exec(message)?.slice(1) ?? []));
+  process.on("warning", listener);
+  return Object.defineProperty(cycles, Symbol.dispose, { value: () => process.off("warning", listener) }) as never;
+}
+
+/** A pool warns once of each cycle, so each test in it needs another `method`. */
+export function testDeadlocks(method: Relay, create: CreateCycler, createOther = create): void {
+  test("a warning names a cycle of actors, which go on once it is cancelled", async () => {
+    using cycles = watchCycles();
     await using a = await create();
     await using b = await createOther();
-    const { cause } = await errorOf(a.awaits([b, a]));
-    expect(cause).toBeInstanceOf(DeadlockError);
-    expect(cause.message).toContain(
-      '"Cycler.awaits" waits for "Cycler.awaits", which waits for "Cycler.ping", which is queued behind "Cycler.awaits"',
+    const controller = new AbortController();
+    const error = errorOf(a.with({ signal: controller.signal })[method]([b, a]));
+    const name = `"Cycler.${method}"`;
+    await until(() =>
+      cycles.includes(`${name} waits for ${name}, which waits for "Cycler.ping", which is queued behind ${name}`),
     );
-    expect([await a.recovers(a), await a.pings(), await a.awaits([b])]).toEqual(["DeadlockError", 0, "pong"]);
-
-    await using barrier = await Cycler.create({ concurrency: 2 });
-    const crossing = Promise.allSettled([a.awaitsAfter(barrier, b), b.awaitsAfter(barrier, a)]);
-    const errors = (await crossing).flatMap(each => (each.status === "rejected" ? [each.reason.cause.name] : []));
-    expect(new Set(errors)).toEqual(new Set(["DeadlockError"]));
+    controller.abort();
+    expect([(await error).name, await a[method]([b])]).toEqual(["TaskCancelledError", "pong"]);
   }, 60_000);
 }
 

@@ -80,31 +80,9 @@ export const failsOrHangs = task(import.meta, "failsOrHangs", async (i: number, 
   if (i > 3) await untilAborted();
 });
 
-/** Fails through subtasks `depth` levels below it. Nothing waits for the note that each level leaves in `log`. */
-export const fansOut = task(import.meta, "fansOut", async (depth: number, log?: string): Promise<void> => {
-  if (log !== undefined) noteLater.submit(log, 100);
-  await Promise.all([depth > 1 ? fansOut.run(depth - 1, log) : failing.run(), idles.run(), idles.run()]);
-});
-
-const idles = task(import.meta, "idles", untilAborted, { cpus: 0 });
-
-/** Returns the name of the error that leaves the block of an actor. */
-export const supervise = task(import.meta, "supervise", async (): Promise<string | undefined> => {
-  try {
-    await using clerk = await Clerks.create();
-    await Promise.all([clerk.fail(), clerk.waitForAbort()]);
-    return undefined;
-  } catch (error) {
-    return (error as Error).name;
-  }
-});
-
 class Clerk {
   fail(): void {
     fail();
-  }
-  async fanOut(): Promise<void> {
-    await Promise.all([failing.run(), idles.run()]);
   }
   waitForAbort(): Promise<void> {
     return untilAborted();
@@ -125,18 +103,5 @@ class Clerk {
     await self[Symbol.asyncDispose]();
   }
 }
-
-/** Its method `block` keeps its dispose method from running. */
-export const Blockers = actor(
-  import.meta,
-  "Blockers",
-  class {
-    block(started: string): void {
-      appendFileSync(started, "");
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
-    }
-    [Symbol.dispose](): void {}
-  },
-);
 
 export const Clerks = actor(import.meta, "Clerks", Clerk);

@@ -1,33 +1,29 @@
 /** An actor whose methods call other actors, or itself, in every way that may or may not wait for the result. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ObjectRef } from "../../src/index.ts";
-import { actor, Pool, task } from "./package.ts";
+import { actor, Pool, task, taskContext } from "./package.ts";
 
-/** Longer than the pool needs to throw for a cycle. */
-export const SLOW_MS = 1500;
+/** Longer than the pool needs to find a cycle. */
+const SLOW_MS = 1500;
 
-export interface Peer {
+/** The methods that call the first actor of a chain with the others. The last one is pinged. */
+export type Relay = "awaits" | "returns" | "arrow";
+
+function relay(method: Relay, [next, ...rest]: Peer[]): Promise<string> {
+  const peer = next!.with({ signal: taskContext()!.signal });
+  return rest.length === 0 ? peer.ping() : peer[method](rest);
+}
+
+export interface Peer extends Record<Relay, (chain: Peer[]) => Promise<string>> {
   ping(): Promise<string>;
-  meet(): Promise<void>;
-  awaits(chain: Peer[]): Promise<string>;
+  with(options: { signal: AbortSignal }): Omit<Peer, "with">;
   readonly call: { ping(): ObjectRef<string> };
 }
 
 export const pingFromTask = task(import.meta, "pingFromTask", (peer: Peer) => peer.ping());
 
-/** Has methods with the same names as the actor's. */
-const client = {
-  async forgets(peer: Peer): Promise<void> {
-    await peer.ping();
-  },
-  async racesHelper(peer: Peer): Promise<string> {
-    return await peer.ping();
-  },
-};
-
 export class Cyclic {
   #pings = 0;
-  #waiting: (() => void) | undefined;
   ping(): string {
     this.#pings++;
     return "pong";
@@ -35,57 +31,26 @@ export class Cyclic {
   pings(): number {
     return this.#pings;
   }
-  async awaits([next, ...rest]: Peer[]): Promise<string> {
-    return rest.length === 0 ? await next!.ping() : await next!.awaits(rest);
+  async awaits(chain: Peer[]): Promise<string> {
+    return await relay("awaits", chain);
   }
-  /** Returns once it has been called twice. */
-  async meet(): Promise<void> {
-    if (this.#waiting !== undefined) return this.#waiting();
-    await new Promise<void>(resolve => (this.#waiting = resolve));
+  returns(chain: Peer[]): Promise<string> {
+    return relay("returns", chain);
   }
-  async awaitsAfter(barrier: Peer, peer: Peer): Promise<string> {
-    await barrier.meet();
-    const answer = await peer.ping();
-    return answer;
-  }
-  returns(peer: Peer): Promise<string> {
-    return peer.ping();
-  }
-  async returnsAsync(peer: Peer): Promise<string> {
-    return peer.ping();
-  }
-  async returnsLater(peer: Peer): Promise<string> {
-    await sleep(1);
-    return peer.ping();
-  }
-  async recovers(peer: Peer): Promise<string> {
-    try {
-      return await peer.ping();
-    } catch (error) {
-      return (error as Error).name;
-    }
-  }
+  arrow = (chain: Peer[]): Promise<string> => relay("arrow", chain);
   async forgets(peer: Peer): Promise<string> {
     void peer.ping();
     void peer.ping().then(() => undefined);
-    void client.forgets(peer);
     return await sleep(SLOW_MS, "slept");
   }
   async races(peer: Peer): Promise<string> {
     return await Promise.race([peer.ping(), sleep(SLOW_MS, "slept")]);
-  }
-  async racesHelper(peer: Peer): Promise<string> {
-    return Promise.race([client.racesHelper(peer), sleep(SLOW_MS, "slept")]);
   }
   async getsRef(peer: Peer): Promise<string> {
     return await Pool.current.get(peer.call.ping());
   }
   async runsTask(peer: Peer): Promise<string> {
     return await Pool.current.run(pingFromTask, peer);
-  }
-  async ignores(peer: Peer): Promise<void> {
-    void peer.ping();
-    await sleep(2 ** 30);
   }
   *count(): Generator<number> {
     for (let i = 0; ; i++) yield i;

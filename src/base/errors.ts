@@ -340,7 +340,7 @@ export class RetiredError extends withCode(
   "Read the latest version, or use a longer retireAfter.",
 ) {}
 
-/** The caller would wait for itself: for a lock that it holds, a value that it is computing, or an actor that waits for it. */
+/** The caller would wait for itself: for a lock that it holds, or a value that it is computing. */
 export class DeadlockError extends withCode("ERR_PLASMID_DEADLOCK") {}
 
 /**

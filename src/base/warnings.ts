@@ -52,6 +52,8 @@ export const WARNINGS = {
     "The process has loaded a class twice, in a bundle and outside or in two builds of a package. The value has all its data and methods, and is an instance of only one of the two.",
   PLASMID_SEPARATE_ACTORS:
     "Two pools on one store each have an actor with the same name. Names belong to a pool, so each reaches its own.",
+  PLASMID_SLOW_CLOSE:
+    "A call or a wait has failed, and a closing pool or a disposed actor is still waiting for other calls. They go on, and an error that has ended the block appears afterwards.",
   PLASMID_SNAPSHOT_CONFLICT:
     "`load` found other values under saved names. The store's values stay, the result lists the `conflicts`, and the next save keeps the file.",
   PLASMID_SNAPSHOT_GREW: "A store or quota had to grow to load the store's own snapshot. Everything was loaded.",

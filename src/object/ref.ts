@@ -40,10 +40,8 @@ export interface RefWatcher {
   onUse(): void;
   /** The ref is about to be released. */
   onDispose(): void;
-  /** A `get` of `targets`, of which the ref is the first with a watcher, has begun. Returns the promise for its caller. */
-  onGet<T>(targets: readonly unknown[], read: Promise<T>): Promise<T>;
-  /** Another kind of wait for `targets` has failed. */
-  onFailedWait(targets: readonly unknown[]): void;
+  /** Learns of the waits that fail, if the ref is their first target with a watcher. */
+  readonly failures: { note(error: unknown): unknown; watch<T>(wait: Promise<T>): Promise<T> };
 }
 
 /** The first watcher among these targets. */

@@ -35,12 +35,12 @@ export function areRefs(targets: readonly Target[]): targets is readonly ObjectR
 
 /** Passes a `get` through the watcher of its targets, if they have one. */
 export function watched<T>(targets: readonly unknown[], read: Promise<T>): Promise<T> {
-  return watcherOf(targets)?.onGet(targets, read) ?? read;
+  return watcherOf(targets)?.failures.watch(read) ?? read;
 }
 
 /** Reports a failed wait to the watcher of its targets, and returns its error. */
 export function failedWait(targets: readonly unknown[], error: unknown): unknown {
-  watcherOf(targets)?.onFailedWait(targets);
+  watcherOf(targets)?.failures.note(error);
   return error;
 }
 

@@ -8,9 +8,8 @@ import { parseSize, type Size } from "../base/units/size.ts";
 import { beforeCollecting } from "../gc/thread.ts";
 import { checkShared, isInProcess } from "../native/backend.ts";
 import type { ObjectRef } from "../object/ref.ts";
-import { ignore } from "../rpc/dispatch.ts";
 import { findEmptyContext } from "../runtime/context/empty-context.ts";
-import { attachmentOf, gateOf } from "../store/access.ts";
+import { attachmentOf } from "../store/access.ts";
 import { directoryOf } from "../store/admin/directory.ts";
 import { type OpenOptions, STORE_OPTION_NAMES, storeOptionsOf } from "../store/options.ts";
 import { Store } from "../store/store.ts";
@@ -29,7 +28,7 @@ import { type Child, checkCanSpawn, POOL_DEFAULTS } from "./process/child.ts";
 import { spawnAhead } from "./process/spawn-ahead.ts";
 import { checkNotWorker, isWorker } from "./process/worker-mark.ts";
 import { putArguments } from "./protocol/arguments.ts";
-import type { AbandonRequest, ActorAddress, ActorId, Answers, Question, Subject } from "./protocol/messages.ts";
+import type { ActorAddress, ActorId, Answers, Question, Subject } from "./protocol/messages.ts";
 import type { MethodCall, NewActor, TaskCall } from "./protocol/task-call.ts";
 import type { TraceEvent } from "./protocol/trace.ts";
 import { stopReplay } from "./worker/replay.ts";
@@ -136,7 +135,7 @@ export class Pool extends PoolClient implements AsyncDisposable {
   /** The number of workers. */
   readonly workers: number;
   /** @internal */
-  protected override readonly isHost = true;
+  override readonly isHost = true;
   /** @internal */
   readonly #host: TaskHost;
   readonly #endProgress: (() => void) | undefined;
@@ -289,11 +288,6 @@ export class Pool extends PoolClient implements AsyncDisposable {
     if (!this.#isClosed) this.#host.cancel(this.store, result);
   }
 
-  /** @internal */
-  protected abandon(request: AbandonRequest): void {
-    if (!this.#isClosed) gateOf(this.store).run(store => this.#host.abandon(store, request), ignore);
-  }
-
   /** @internal See `Canceller`. */
   hasCall(result: ObjectRef): boolean {
     const { scheduler, actorRegistry } = this.#host;
@@ -354,7 +348,7 @@ export class Pool extends PoolClient implements AsyncDisposable {
    * `drain: false` cancels them at once, also during an earlier `close`. `drain: true` leaves the store open for reading
    * results, until a later `close()`.
    *
-   * Disposal closes the pool too, but if a wait has just failed, it first cancels the calls that are being waited for.
+   * Disposal does the same as `close()`, also when an error ends its block.
    *
    * @throws (rejects) UnfinishedCallsError, after the pool has closed; InvalidArgumentError
    * @example
@@ -385,9 +379,8 @@ export class Pool extends PoolClient implements AsyncDisposable {
     }
   }
 
-  /** Like `close`, but if a wait has just failed, it first cancels the calls that are being waited for. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.shutdown.close(this.#closable, undefined, this.abandonment());
+    await this.close();
   }
 
   /** @internal */

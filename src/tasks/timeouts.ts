@@ -195,9 +195,8 @@ export const UNREAD_STREAM_POLL_MS = 500;
 /** How often the host checks for actors that can no longer be called. */
 export const UNREACHABLE_ACTOR_POLL_MS = 500;
 
-/** How often a host checks for actors that make no progress, and an actor for unfinished calls to report as awaited. */
+/** How often a host checks for actors that make no progress. */
 export const DEADLOCK_POLL_MS = 250;
-export const AWAIT_REPORT_DELAY_MS = 100;
 
 /** Delay between requests for garbage collections while calls wait for what idle actors hold. */
 export const ACTOR_COLLECTION_BACKOFF_MS = { initial: 500, max: 30_000 };

@@ -11,7 +11,7 @@ import { report } from "../../tasks/handle-tasks.ts";
 import { errorOf } from "../../tasks/pool-kinds.ts";
 import { testGeneratorMethods } from "../../tasks/stream-checks.ts";
 import { Tokens } from "../../tasks/streaming-actors.ts";
-import { TestCluster } from "../cluster.ts";
+import { PATIENT, TestCluster } from "../cluster.ts";
 
 const OPTIONS = ["--capacity", "16MiB", "--workers", "1", "--modules", join(root, "spec")];
 const GPU = { resources: { gpu: 1 } };
@@ -21,7 +21,7 @@ describe.skipIf(withoutDirectory)("in a cluster", () => {
   /** The tests call from n0. Only n2 has GPUs. */
   let [pool, other]: ConnectedPool[] = [];
   beforeAll(async () => {
-    const cluster = stack.use(await TestCluster.start(2, OPTIONS));
+    const cluster = stack.use(await TestCluster.start(2, OPTIONS, { timeouts: { ...PATIENT, actorWarningMs: 300 } }));
     await cluster.add([...OPTIONS, "--resources", "gpu=2", "--node-name", "n2"]);
     await cluster.untilComplete();
     other = stack.use(await Pool.connect("main", { directory: cluster.nodes[1]!.folder.path }));
@@ -38,10 +38,10 @@ describe.skipIf(withoutDirectory)("in a cluster", () => {
   }, 60_000);
 
   describe.each([
-    ["placed on another node", false, GPU],
-    ["created on another node", true, {}],
-    ["created on a second node and placed on a third", true, GPU],
-  ])("an actor that was %s", (_, isOfOther, placement) => {
+    ["placed on another node", false, GPU, "awaits"],
+    ["created on another node", true, {}, "returns"],
+    ["created on a second node and placed on a third", true, GPU, "arrow"],
+  ] as const)("an actor that was %s", (_, isOfOther, placement, method) => {
     const createCycler = async (creator = isOfOther ? other : pool, options: object = placement) => {
       const name = crypto.randomUUID();
       await Cycler.create({ ...options, name, pool: creator });
@@ -53,6 +53,7 @@ describe.skipIf(withoutDirectory)("in a cluster", () => {
       !isOfOther,
     );
     testDeadlocks(
+      method,
       () => createCycler(),
       () => createCycler(pool, {}),
     );

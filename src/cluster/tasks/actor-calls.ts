@@ -91,10 +91,17 @@ export class ActorCalls {
       .reduce((count, call) => count + Number(call.owner === owner && isWanted(call) && !call.first), 0);
   }
 
+  countTo(actor: ActorAddress): number {
+    return this.#wantedOf(actor).length;
+  }
+
   /** Resolves when the calls of an actor that are still wanted have ended, or after `timeoutMs`. */
-  async finishAll({ number, node }: ActorAddress, timeoutMs: number): Promise<void> {
-    const calls = this.#calls.values().filter(call => call.node === node && call.actor === number && isWanted(call));
-    await race(Promise.all(calls.map(({ end }) => end.promise)), { timeoutMs });
+  async finishAll(actor: ActorAddress, timeoutMs: number): Promise<void> {
+    await race(Promise.all(this.#wantedOf(actor).map(({ end }) => end.promise)), { timeoutMs });
+  }
+
+  #wantedOf({ number, node }: ActorAddress): Call[] {
+    return [...this.#calls.values().filter(call => call.node === node && call.actor === number && isWanted(call))];
   }
 
   /** Resolves when the call that produces `result` finishes. Undefined if there is no such call. */

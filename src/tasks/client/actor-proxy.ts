@@ -2,7 +2,6 @@ import { race } from "../../base/async/race.ts";
 import { InvalidArgumentError, NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import { watchProxies } from "../../gc/thread.ts";
-import type { BareRef } from "../../object/bare-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { inEmptyContext } from "../../runtime/context/empty-context.ts";
 import { ActorDiedError } from "../protocol/errors.ts";
@@ -16,10 +15,9 @@ import {
   streamWithin,
 } from "./actor-call.ts";
 import { mayHaveMethod } from "./actor-members.ts";
-import { currentWatcher } from "./awaited-calls.ts";
 import type { PoolClient } from "./client.ts";
 import { currentContext } from "./context.ts";
-import { findPool } from "./current.ts";
+import { findPool, openPoolOn } from "./current.ts";
 import type { RefStream } from "./stream.ts";
 import type { StreamOr, Submitted } from "./task.ts";
 
@@ -81,12 +79,13 @@ class Reference {
   // Without this, string conversion would call the remote `toString` and `valueOf`, which return promises.
   [Symbol.toPrimitive] = () => `actor ${this.#actor.number}`;
 
-  // A detached actor outlives the connection that found it, and a later connection can still stop it.
-  [Symbol.asyncDispose] = () =>
-    (this.#pool.store.closed ? poolOf(this.#actor) : this.#pool).disposeActor(
-      addressOf(this.#actor),
-      this.#actor.actors,
-    );
+  [Symbol.asyncDispose] = async () => {
+    const actor = this.#actor;
+    // An actor ends with its pool. Only one on a server can outlive that, and needs a later connection to stop it.
+    const mayLiveOn = () => !this.#pool.isHost && (actor.isDetached || openPoolOn(actor.store) !== undefined);
+    if (!this.#pool.store.closed) await this.#pool.disposeActor(addressOf(actor), actor.actors);
+    else if (mayLiveOn()) await poolOf(actor).disposeActor(addressOf(actor), actor.actors);
+  };
 }
 
 // Throws a helpful error, instead of "not iterable", when `for await` is used on an actor method's result.
@@ -150,16 +149,13 @@ export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimit
   const promiseMethod =
     (method: string) =>
     (...args: readonly unknown[]) => {
-      const results: BareRef[] = [];
       const read =
         limits === undefined
-          ? (pool.callActor(actor, method, args, "run", results) as Promise<unknown>)
+          ? (pool.callActor(actor, method, args, "run") as Promise<unknown>)
           : pool.get(refMethod(method)(...args));
-      let value: Promise<unknown> & { [Symbol.asyncIterator]?: unknown } = actor.isPlaced
+      const value: Promise<unknown> & { [Symbol.asyncIterator]?: unknown } = actor.isPlaced
         ? untilCancelled(read.catch(rethrowLoss.bind(undefined, method)), actor.token && creator) // A closure would retain the actor.
         : read;
-      // A call with limits ends by itself, even in a deadlock.
-      if (limits === undefined) value = currentWatcher()?.watch(value, method, results) ?? value;
       value[Symbol.asyncIterator] = rejectIteration;
       return value;
     };

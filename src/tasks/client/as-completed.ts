@@ -5,8 +5,7 @@ import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { now, sleep } from "../../runtime/time/clock.ts";
 import type { Store } from "../../store/store.ts";
 import { timeoutOf, type WaitOptions } from "../../store/wait/wait-options.ts";
-import { callsOf } from "./unread-failures.ts";
-import type { OwnCall, Waits } from "./waits.ts";
+import type { LastFailure } from "./last-failure.ts";
 
 /** Each result takes a scan of all pending refs. With more refs than this, the loop pauses between scans. */
 const THROTTLE_ABOVE_REFS = 1000;
@@ -17,13 +16,13 @@ const OPTION_NAMES = new OptionNames<WaitOptions>("asCompleted", { timeout: 1, s
 /** See `PoolClient.asCompleted`. */
 export function asCompleted<T>(
   store: Store,
-  waits: Waits,
+  failures: LastFailure,
   refs: Iterable<ObjectRef<T>>,
   options: WaitOptions | undefined,
 ): AsyncGenerator<ObjectRef<T>, void> {
   checkOptions(options, "{ timeout: 5000 }", OPTION_NAMES);
   if (typeof refs?.[Symbol.iterator] !== "function") throw wrongType("refs", refs, "an array of refs");
-  return new Completions(store, waits, [...refs], OPTION_NAMES.pick(options ?? {})).each();
+  return new Completions(store, failures, [...refs], OPTION_NAMES.pick(options ?? {})).each();
 }
 
 /**
@@ -32,8 +31,7 @@ export function asCompleted<T>(
  */
 class Completions<T> {
   readonly #store: Store;
-  readonly #waits: Waits;
-  readonly #calls: readonly OwnCall[];
+  readonly #failures: LastFailure;
   readonly #options: WaitOptions;
   /** In reverse order, so that it can be popped. */
   #ready: ObjectRef<T>[] = [];
@@ -41,10 +39,9 @@ class Completions<T> {
   /** The ref that the body of the loop has. */
   #current: ObjectRef<T> | undefined;
 
-  constructor(store: Store, waits: Waits, refs: ObjectRef<T>[], options: WaitOptions) {
+  constructor(store: Store, failures: LastFailure, refs: ObjectRef<T>[], options: WaitOptions) {
     this.#store = store;
-    this.#waits = waits;
-    this.#calls = callsOf(refs);
+    this.#failures = failures;
     this.#options = options;
     this.#pending = refs;
     // Each is held until the loop moves past it. If the loop never runs, they are released by garbage collection.
@@ -53,22 +50,18 @@ class Completions<T> {
 
   async *each(): AsyncGenerator<ObjectRef<T>, void> {
     try {
-      this.#waits.hasFailed = false;
       while (this.#pending.length > 0) {
-        await this.#waits.deliver(this.#calls, this.#findReady());
+        await this.#failures.watch(this.#findReady());
         const end = now() + this.#pending.length / REFS_PER_MS;
         while (this.#ready.length > 0) {
           this.#current = this.#ready.pop()!;
           yield this.#current;
           this.#endHolds(false);
-          this.#waits.hasFailed = false;
         }
         if (this.#pending.length > THROTTLE_ABOVE_REFS) await sleep(Math.max(0, end - now()));
       }
     } finally {
       this.#endHolds(true);
-      // An error in the body of the loop also ends this wait.
-      if (this.#waits.hasFailed) this.#waits.onFailure(this.#calls);
     }
   }
 

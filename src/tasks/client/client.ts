@@ -1,22 +1,18 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { isCallback } from "../../base/arguments.ts";
-import { race } from "../../base/async/race.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
-import { holdRefs, isRef, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
+import { holdRefs, isRef, type ObjectRef } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import { type ValueOf, watched } from "../../store/target.ts";
+import type { ValueOf } from "../../store/target.ts";
 import { beginWait } from "../../store/wait/thread-waits.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { discard, holdArguments, pendingRefs } from "../protocol/arguments.ts";
-import { withoutFingerprints } from "../protocol/definitions.ts";
 import { TaskQueueFullError, UnfinishedCallsError } from "../protocol/errors.ts";
-import { requestedErrors } from "../protocol/failure.ts";
 import {
-  type AbandonRequest,
   type ActorAddress,
   type ActorId,
   type Answers,
@@ -27,7 +23,7 @@ import {
 import type { MethodCall, NewActor, TaskCall } from "../protocol/task-call.ts";
 import { type BoundMethod, callWithin, METHOD } from "./actor-call.ts";
 import { asCompleted } from "./as-completed.ts";
-import { CallSender, cancelled, keyOf } from "./call-sender.ts";
+import { CallSender, keyOf } from "./call-sender.ts";
 import { currentCaller, currentContext, currentJob } from "./context.ts";
 import {
   type AllMapOptions,
@@ -60,9 +56,7 @@ import {
   type TaskWithOptions,
   unbind,
 } from "./task.ts";
-import { submitFor, TaskCalls } from "./task-calls.ts";
-import { callsOf } from "./unread-failures.ts";
-import { type OwnCall, Waits, wordsOfCalls } from "./waits.ts";
+import { TaskCalls } from "./task-calls.ts";
 
 /**
  * The pool API that is available both in applications and inside tasks.
@@ -78,7 +72,7 @@ export abstract class PoolClient implements TaskPool {
   /** @internal The number of workers on other nodes, which `map` also keeps busy. */
   otherWorkers = 0;
   /** @internal Whether the host is in this process. `add` then takes over a `BareRef` to the arguments, and calls `onEnd`. */
-  protected readonly isHost: boolean = false;
+  readonly isHost: boolean = false;
   /**
    * @internal The `queue` option. Unlimited in a closed pool, so that calls fail instead of waiting. Also unlimited
    * inside a task, which counts toward the limit itself and so could deadlock.
@@ -107,8 +101,6 @@ export abstract class PoolClient implements TaskPool {
   readonly signals: Signals = new Signals(this);
   /** @internal */
   protected readonly tasks: TaskCalls = new TaskCalls(this);
-  readonly #applicationWaits = new Waits();
-  readonly #taskWaits = new WeakMap<object, Waits>();
 
   /** @internal Whether the host is a cluster node, so tasks may run on other nodes. */
   get isNode(): boolean {
@@ -130,84 +122,49 @@ export abstract class PoolClient implements TaskPool {
   /** @internal */
   protected abstract startActor(actor: NewActor): Promise<ActorId>;
 
-  /** @internal The waits of the current caller. */
-  get waits(): Waits {
-    const context = currentContext();
-    if (context === undefined) return this.#applicationWaits;
-    return this.#taskWaits.getOrInsertComputed(context, () => {
-      const waits = new Waits();
-      context.onThrow ??= result => {
-        if (waits.hasFailed) this.abandon({ abandoned: wordsOfCalls(waits.abandoned()), by: wordsOf(result) });
-      };
-      return waits;
-    });
-  }
-
-  /** @internal Begins every call. @throws InvalidArgumentError if the pool is closing */
-  beginCall(actor?: string): OwnCall {
+  /** @throws InvalidArgumentError if the pool is closing or closed */
+  #beginCall(): void {
     this.shutdown.checkAccepts(this);
-    return this.waits.begin(actor);
-  }
-
-  /** @internal If a wait has just failed, returns a function that cancels the calls for which disposal must not wait. */
-  protected abandonment(actor?: string): (() => void) | undefined {
-    const { waits } = this;
-    if (!waits.hasFailed) return undefined;
-    const hasFailed = (call: OwnCall) => !call.isPending && !call.hasSucceeded;
-    const failed = actor === undefined ? wordsOfCalls(waits.abandoned().filter(hasFailed)) : [];
-    return () => {
-      // Repeated, because an error is in the store before the host has read what its task abandoned.
-      if (failed.length > 0) this.abandon({ cancelAbandoned: failed });
-      const calls = waits.takeAbandoned(actor);
-      if (calls.length === 0) return;
-      for (const call of calls) call.abort?.();
-      // A deferred call whose caller has a promise may have no results yet.
-      const results = new Set(calls.map(call => call.results));
-      this.sender.fail(call => (results.has(call.results) ? cancelled(call.name) : undefined));
-      this.signals.cancel(wordsOfCalls(calls));
-    };
+    this.checkOpen();
   }
 
   /** @internal See `Actor.create`. */
   async createActor(actor: NewActor): Promise<ActorId> {
-    const own = this.beginCall();
-    this.checkOpen();
-    // An actor that is still starting stops with the pool.
-    const started = race(this.startActor(actor), { signal: own.signal(withoutFingerprints(actor.type)) });
-    return await own.deliver(this.shutdown.track(started));
+    this.#beginCall();
+    return await this.shutdown.failures.watch(this.shutdown.track(this.startActor(actor)));
   }
 
   /** @internal See `Task.submit`. */
   submit(task: Task, args: readonly unknown[], options: CallOptions = {}): RefsOfCall {
-    const own = this.beginCall();
-    this.checkOpen();
-    if (this.tasks.queueRoom <= 0) throw new TaskQueueFullError(this.queueLimit);
-    const call = { task, own, inputs: this.tasks.inputsOf(args), options, kind: "submit" as const };
-    return this.tasks.send(call, this.tasks.listOf(task, options)(args)) as RefsOfCall;
+    this.#beginCall();
+    try {
+      if (this.tasks.queueRoom <= 0) throw new TaskQueueFullError(this.queueLimit);
+      const call = { task, inputs: this.tasks.inputsOf(args), options, kind: "submit" as const };
+      return this.tasks.send(call, this.tasks.listOf(task, options)(args)) as RefsOfCall;
+    } catch (error) {
+      throw this.shutdown.failures.note(error);
+    }
   }
 
   /** @internal See `Task.submitAsync`. */
   async submitAsync(task: Task, args: readonly unknown[], options: CallOptions = {}): Promise<RefsOfCall> {
-    const own = this.beginCall();
-    this.checkOpen();
-    const call = { task, own, inputs: this.tasks.inputsOf(args), options, kind: "submitAsync" as const };
-    const submitted = this.tasks.submitWhenFits(call, this.tasks.listOf(task, options)(args));
-    // An `await` would retain the arguments.
-    return submitted instanceof Promise ? own.deliver(submitted) : submitted;
+    this.#beginCall();
+    try {
+      const call = { task, inputs: this.tasks.inputsOf(args), options, kind: "submitAsync" as const };
+      const submitted = this.tasks.submitWhenFits(call, this.tasks.listOf(task, options)(args));
+      // An `await` would retain the arguments.
+      return submitted instanceof Promise ? this.shutdown.failures.watch(submitted) : submitted;
+    } catch (error) {
+      throw this.shutdown.failures.note(error);
+    }
   }
 
-  /** @internal Returns a ref to the result of a "call", a promise for the value of a "run", or a `RefStream`. Fills `results`. */
-  callActor(
-    actor: ActorId,
-    method: string,
-    args: readonly unknown[],
-    form: "call" | "run" | "stream",
-    results: BareRef[] = [],
-  ): unknown {
+  /** @internal Returns a ref to the result of a "call", a promise for the value of a "run", or a `RefStream`. */
+  callActor(actor: ActorId, method: string, args: readonly unknown[], form: "call" | "run" | "stream"): unknown {
+    const results: BareRef[] = [];
     const kind = form === "stream" ? "call" : form;
     const key = keyOf(actor);
-    const own = this.beginCall(key);
-    this.checkOpen();
+    this.#beginCall();
     const { number, node, concurrency = 1 } = actor;
     const pending = pendingRefs(this.store, args);
     const needs = pending.length === 0 ? undefined : pending.map(ref => refsOf(this.store).borrow(ref));
@@ -220,14 +177,16 @@ export abstract class PoolClient implements TaskPool {
     };
     const resultCount = form === "stream" ? 2 : 1;
     const request = { name: method, kind, key, priority: 0, actor, results, resultCount, send };
-    const sent = submitFor(this.sender, own, request, withContext(args, captureContext()), concurrency)?.then(
-      () => results[0]!,
-    );
+    let sent: Promise<ObjectRef> | undefined;
+    try {
+      sent = this.sender.submit(request, withContext(args, captureContext()), concurrency)?.then(() => results[0]!);
+    } catch (error) {
+      throw this.shutdown.failures.note(error);
+    }
     // Release the ref explicitly, or the freed arguments would occupy a table entry until the next GC.
-    if (sent !== undefined) return own.deliver(this.#valueOf(sent, results).finally(() => stored?.[Symbol.dispose]()));
-    if (kind === "run") return own.deliver(this.#valueOf(results[0]!, results));
-    own.setResolved(args);
-    this.shutdown.unread.watch(own, results[0]!, results);
+    if (sent !== undefined) return this.#valueOf(sent, results).finally(() => stored?.[Symbol.dispose]());
+    if (kind === "run") return this.#valueOf(results[0]!, results);
+    this.shutdown.unread.watch(results[0]!, results);
     if (form === "call") return results[0]!;
     return new RefStream(results[0] as ObjectRef<number>, results[1] as ObjectRef<StreamCell>, this, key);
   }
@@ -237,18 +196,17 @@ export abstract class PoolClient implements TaskPool {
     const deadline = now() + timeouts.closeMs;
     // The calls of a group's own actors end with it too.
     const all = [actor, ...members.map(number => ({ ...actor, number }))];
-    const { hasFailed } = this.waits;
     using readers = new DisposableStack();
-    for (const key of all.map(keyOf)) {
-      this.abandonment(key)?.();
-      readers.use(this.streams.cancelUnread(key, this));
-    }
+    for (const key of all.map(keyOf)) readers.use(this.streams.cancelUnread(key, this));
+    const countCalls = async () => {
+      const deferred = [...this.sender.deferred.all].filter(({ key }) => all.some(one => keyOf(one) === key));
+      return deferred.length + (await this.ask("countActorCalls", all));
+    };
+    using _ = this.shutdown.warnIfSlow(`The disposal of an actor of the pool "${this.store.name}"`, countCalls);
     const flushed = all.flatMap(one => this.sender.flush(one, deadline) ?? []);
     const unsent = flushed.length === 0 ? 0 : (await Promise.all(flushed)).reduce((sum, count) => sum + count);
     const ended = this.ask("endActor", { actor, waitMs: Math.max(0, Math.ceil(deadline - now())) });
-    // The consequence of a cancelled call must not hide the error that is leaving the block. The host has warned of it.
-    const count =
-      unsent + (await ended.catch(error => (hasFailed && requestedErrors.has(error) ? 0 : Promise.reject(error))));
+    const count = unsent + (await ended);
     if (count === 0) return;
     const what = `an actor of the pool "${this.store.name}" was disposed of, and waited ${timeouts.closeMs} ms in vain`;
     throw new UnfinishedCallsError(count, what, "Await the calls first, or cancel them with a signal.");
@@ -280,15 +238,12 @@ export abstract class PoolClient implements TaskPool {
   /** @internal */
   protected abstract cancelSent(result: ObjectRef): void;
 
-  /** @internal */
-  protected abstract abandon(request: AbandonRequest): void;
-
   /**
    * Waits for and returns a task's result, or any other object in the store. Given an array of refs, returns an array
    * of values.
    *
    * @throws (rejects) TaskError, WorkerDiedError, TaskCancelledError, TaskUnknownError; for an actor's call,
-   * ActorDiedError and DeadlockError; the errors of `Store.get`.
+   * ActorDiedError; the errors of `Store.get`.
    * @example
    * ```ts
    * const value = await pool.get(double.submit(21));
@@ -300,10 +255,9 @@ export abstract class PoolClient implements TaskPool {
   get<const R extends ObjectRef | readonly ObjectRef[]>(refs: R, options?: WaitOptions): Promise<ValueOf<R>>;
   get(refs: ObjectRef | readonly ObjectRef[], options?: WaitOptions, list?: unknown): Promise<unknown> {
     if (isCallback(list)) options = undefined;
-    this.waits.hasFailed = false;
     const ended = options === undefined && isRef(refs) ? this.awaitLone?.(refs) : undefined;
-    if (ended === undefined) return this.store.get(refs, options);
-    return watched([refs], this.#getAfter(ended, refs as ObjectRef));
+    const read = ended === undefined ? this.store.get(refs, options) : this.#getAfter(ended, refs as ObjectRef);
+    return this.shutdown.failures.watch(read);
   }
 
   /** @internal See `Scheduler.awaitLone`. */
@@ -314,8 +268,7 @@ export abstract class PoolClient implements TaskPool {
     ref.beginHold();
     try {
       await ended;
-      // The copy has no watcher, which would deliver an error a second time.
-      return await this.store.get(weakCopyOf(ref, ref.home));
+      return await this.store.get(ref);
     } finally {
       ref.endHold();
     }
@@ -342,17 +295,15 @@ export abstract class PoolClient implements TaskPool {
     // Not an async function, which would retain the arguments while it waits.
     try {
       const { task: called, options } = unbind(task, "run", this);
-      const own = this.beginCall();
+      this.shutdown.checkAccepts(this);
       const ended = this.isHost ? Promise.withResolvers<void>() : undefined;
       const inputs = this.tasks.inputsOf(args);
-      const call = { task: called, own, inputs, options, kind: "run" as const, bareResults, onEnd: ended?.resolve };
+      const call = { task: called, inputs, options, kind: "run" as const, bareResults, onEnd: ended?.resolve };
       const submitted = this.tasks.submitWhenFits(call, this.tasks.listOf(called, options)(args));
-      return own.deliver(this.#valueOf(submitted, bareResults, ended?.promise));
+      return this.#valueOf(submitted, bareResults, ended?.promise);
     } catch (error) {
       for (const result of bareResults) discard(result);
-      // Not now, because the caller sees the error only after the other calls of its loop.
-      queueMicrotask(() => this.waits.onFailure([]));
-      return Promise.reject(error);
+      return Promise.reject(this.shutdown.failures.note(error));
     }
   }
 
@@ -373,6 +324,8 @@ export abstract class PoolClient implements TaskPool {
       // The first of several results is written last, so none is freed while the worker writes it.
       if (Array.isArray(refs)) await this.shutdown.track(store.wait([refs[0]!]), 0);
       return await store.get(refs as ObjectRef);
+    } catch (error) {
+      throw this.shutdown.failures.note(error);
     } finally {
       for (const result of bareResults) discard(result);
     }
@@ -391,7 +344,7 @@ export abstract class PoolClient implements TaskPool {
     list?: unknown,
   ): AsyncGenerator<ObjectRef<T>, void> {
     if (isCallback(list)) options = undefined;
-    return asCompleted(this.store, this.waits, refs, options);
+    return asCompleted(this.store, this.shutdown.failures, refs, options);
   }
 
   /**
@@ -464,8 +417,7 @@ export abstract class PoolClient implements TaskPool {
   #startMap(target: BoundMethod | TaskWithOptions, items: Items, settings: MapSettings): MapStream {
     const client = "task" in target ? this : (target.pool as PoolClient);
     if (client !== this) return client.#startMap(target, items, settings);
-    const own = this.beginCall("task" in target ? undefined : keyOf(target.actor));
-    this.checkOpen();
+    this.#beginCall();
     using stack = new DisposableStack();
     const shared = settings.args.length > 0 && stack.use(pendingOf(this.store).promise() as ObjectRef<unknown[]>);
     // Unlike a put, this overflows in a full store.
@@ -474,20 +426,17 @@ export abstract class PoolClient implements TaskPool {
     const calls =
       "task" in target ? this.tasks.forMap(target, settings, extras, stack) : this.#mapMethod(target, settings, extras);
     const holds = stack.move();
-    const awaited = [own, ...callsOf(settings.args), ...callsOf(Array.isArray(items) ? items : [])];
     const pool: MapPool = {
       ...calls,
       store: this.store,
       flush: () => this.flush(),
       track: work => void this.shutdown.track(work, 0),
-      deliver: wait => own.waits.deliver(awaited, wait),
+      deliver: wait => this.shutdown.failures.watch(wait),
       cancel: result => this.cancel(result),
       abort: results => this.signals.cancel(results.map(wordsOf)),
       [Symbol.dispose]: () => holds.dispose(),
     };
-    const stream = new MapStream(pool, items, settings);
-    own.abort = () => stream.cancel("another call failed, and its pool or actor was disposed of", true);
-    return stream;
+    return new MapStream(pool, items, settings);
   }
 
   #mapMethod(

@@ -1,6 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { WaitGroup } from "../../base/async/wait-group.ts";
-import type { ObjectRef } from "../../object/ref.ts";
 import { keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { thisNode } from "../protocol/failure.ts";
@@ -42,8 +41,6 @@ export interface JobContext extends TaskContext {
   /** See `currentCaller` and `beforeReturn`. */
   caller: number | undefined;
   hooks: Map<object, () => Promise<void> | undefined> | undefined;
-  /** Called with the first result if the function throws. */
-  onThrow: ((result: ObjectRef) => void) | undefined;
 }
 
 const FIRST_ATTEMPT: Assignment = { attempt: 1, resources: Object.freeze({}) };
@@ -116,7 +113,6 @@ export function contextOf(
     call,
     caller,
     hooks: undefined,
-    onThrow: undefined,
   };
   Object.defineProperty(context, CANCELLATION, { value: cancellation });
   return Object.defineProperty(context, "signal", SIGNAL) as JobContext;

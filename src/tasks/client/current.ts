@@ -32,10 +32,15 @@ export function currentPool(): OpenPool {
   throw new InvalidArgumentError("no pool is open", {}, 'open one first: await Pool.open("name")');
 }
 
+/** The newest open pool on the named store. */
+export function openPoolOn(store: string | undefined): OpenPool | undefined {
+  return pools.findLast(pool => pool.store.name === store);
+}
+
 /** Finds the pool that owns `ref`, else the newest pool on the named store, else the current pool. */
 export function findPool(store: string | undefined, ref?: ObjectRef): OpenPool {
   const own = ref && pools.findLast(pool => pool.store === storeOfRef(ref));
-  const open = own ?? pools.findLast(pool => pool.store.name === store);
+  const open = own ?? openPoolOn(store);
   if (open !== undefined) return open;
   const home = ref && storeOfRef(ref);
   const closed = home && closedPools.get(home);

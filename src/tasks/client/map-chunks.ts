@@ -40,7 +40,7 @@ export interface MapPool extends MapCalls, Disposable {
   flush(): void;
   /** Makes `close` wait for `work`. */
   track(work: Promise<void>): void;
-  /** See `Waits.deliver`. */
+  /** See `LastFailure.watch`. */
   deliver<T>(wait: Promise<T>): Promise<T>;
   cancel(result: ObjectRef): void;
   /** Cancels tasks, and kills the workers of those that ignore it. */

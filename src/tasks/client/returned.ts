@@ -29,8 +29,7 @@ export function whenReturned<V, T>(run: () => V | PromiseLike<V>, capture: (valu
   return awaitReturned(promise, capture);
 }
 
-/** In a stack trace, this frame shows that the call waits for the frames above it. */
-export async function awaitReturned<V, T>(promise: Promise<V>, capture: (value: V) => T): Promise<T> {
+async function awaitReturned<V, T>(promise: Promise<V>, capture: (value: V) => T): Promise<T> {
   const token = {};
   uncaptured.add(token);
   const value = await promise;

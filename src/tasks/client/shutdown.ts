@@ -15,6 +15,7 @@ import { isPending, isUnusable } from "../protocol/arguments.ts";
 import { UnfinishedCallsError } from "../protocol/errors.ts";
 import { CALL_COUNT_TIMEOUT_MS, DRAIN_POLL_MS, KEEP_ALIVE_POLL_MS } from "../timeouts.ts";
 import { taskContext } from "./context.ts";
+import { LastFailure } from "./last-failure.ts";
 import type { OpenStreams } from "./open-streams.ts";
 import { UnreadFailures } from "./unread-failures.ts";
 
@@ -55,7 +56,8 @@ interface ClientWork {
 
 /** Closes a pool, at once or after its work has finished. */
 export class Shutdown {
-  readonly unread = new UnreadFailures();
+  readonly failures = new LastFailure();
+  readonly unread = new UnreadFailures(this.failures);
   readonly #client: ClientWork;
   /** The number of operations that were accepted, but may still hand work to the host. */
   #pendingCount = 0;
@@ -100,8 +102,7 @@ export class Shutdown {
     }
   }
 
-  /** While the pool drains, `cancelAbandoned` is called again and again, because a call that ends may free others. */
-  async close(pool: Closable, options: CloseOptions | undefined, cancelAbandoned?: () => void): Promise<void> {
+  async close(pool: Closable, options: CloseOptions | undefined): Promise<void> {
     checkOptions(options, "{ drain: false }", OPTION_NAMES);
     const drain = options?.drain ?? undefined;
     const timeoutMs = timeoutOf(options, drain ? Infinity : timeouts.closeMs);
@@ -112,14 +113,15 @@ export class Shutdown {
     // Only the calls of `close` that were waiting report the cancelled calls.
     if (this.#closed !== undefined) return await this.#closed.catch(ignore);
     let count = 0;
-    const isFinished = (signal: AbortSignal) => {
-      cancelAbandoned?.();
-      return this.#isFinished(pool, signal);
-    };
-    if (drain === undefined && !(await this.#waitUntil(pool, timeoutMs, isFinished)))
+    if (drain === undefined && !(await this.#waitUntil(pool, timeoutMs, signal => this.#isFinished(pool, signal))))
       count = await this.#countUnfinished(pool);
     this.#closed ??= this.#close(pool, count, timeoutMs);
     await this.#closed;
+  }
+
+  /** See `LastFailure.warnIfSlow`. A failure whose result nothing has read counts too. */
+  warnIfSlow(what: string, countCalls: () => Promise<number>): Disposable {
+    return this.failures.warnIfSlow(what, () => countCalls().finally(() => this.unread.check()));
   }
 
   async #close(pool: Closable, count: number, timeoutMs: number): Promise<void> {
@@ -144,6 +146,7 @@ export class Shutdown {
   ): Promise<boolean> {
     if (this.#stopped !== undefined) return true;
     this.#isDraining = true;
+    using _ = this.warnIfSlow(`Closing the pool "${pool.store().name}"`, () => this.#countUnfinished(pool));
     const { signal } = this.#stopping;
     const poll = async () => {
       while (!signal.aborted && !isUnusable(pool.store(), NO_REF) && !(await isDone(signal)))

@@ -1,13 +1,12 @@
 import { whenAborted } from "../../base/async/race.ts";
 import { RETAIN_REFERENCE } from "../../codec/wire/constants.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
-import type { EncodedCopy } from "../../object/encoded.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { attachmentOf, refsOf, valuesOf } from "../../store/access.ts";
 import { isPending, type ListSource } from "../protocol/arguments.ts";
 import type { JobOptions } from "../protocol/messages.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
-import { type CallSender, cancelled } from "./call-sender.ts";
+import type { CallSender } from "./call-sender.ts";
 import type { OpenPool } from "./current.ts";
 import type { CallRequest } from "./deferred-calls.ts";
 import type { MapCalls } from "./map-chunks.ts";
@@ -19,7 +18,6 @@ import type { Canceller, Signals } from "./signals.ts";
 import { RefStream, type StreamCell, withoutValues } from "./stream.ts";
 import { jobOptionsOf } from "./submit-options.ts";
 import { type CallOptions, isGenerator, type RefsOfCall, type Task, type TaskWithOptions } from "./task.ts";
-import type { OwnCall } from "./waits.ts";
 
 /** What the host needs to know about a call's arguments. */
 interface Inputs extends Pick<TaskCall, "consumes"> {
@@ -33,8 +31,6 @@ const NO_INPUTS: Inputs = { consumes: undefined, refs: [], isDependent: false };
 /** A task call that the host does not have yet. It must not retain the arguments, whose views would fill the store. */
 interface Submission {
   readonly task: Task;
-  /** The chunks of a `map` have none. */
-  readonly own?: OwnCall;
   readonly inputs: Inputs;
   readonly options: CallOptions;
   /** With "map", runs the task once per argument and returns one array of results. */
@@ -70,11 +66,7 @@ export class TaskCalls {
   /** How many calls the queue accepts beyond its limit for now. */
   #allowance = 0;
   /** `submitAsync` calls waiting for space in the queue. */
-  readonly #waiting: {
-    readonly resolve: () => void;
-    readonly signal: AbortSignal | undefined;
-    readonly own: OwnCall | undefined;
-  }[] = [];
+  readonly #waiting: { readonly resolve: () => void; readonly signal: AbortSignal | undefined }[] = [];
 
   constructor(pool: CallingPool) {
     this.#pool = pool;
@@ -94,9 +86,9 @@ export class TaskCalls {
     const signal = call.stopped ?? call.options.signal;
     if (this.queueRoom <= 0 && !signal?.aborted) {
       // Copy the arguments to private memory while waiting. Running tasks may need the store's space to finish.
-      const copy = isRef(list) ? undefined : this.#copyOf(list, call.own);
+      const copy = isRef(list) ? undefined : valuesOf(this.#pool.store).codec.encoder.encodeCopy(list);
       const [waiting, source] = [{ ...call, options: { ...call.options } }, copy ?? list];
-      const submitted = this.#whenQueueHasSpace(call, signal, () => this.submitWhenFits(waiting, source));
+      const submitted = this.#whenQueueHasSpace(signal, () => this.submitWhenFits(waiting, source));
       submitted.catch(() => copy?.[Symbol.dispose]());
       return this.#pool.shutdown.track(submitted);
     }
@@ -104,18 +96,9 @@ export class TaskCalls {
     return this.send(call, list);
   }
 
-  #copyOf(list: ListSource, own: OwnCall | undefined): EncodedCopy {
-    own?.beginArguments();
-    try {
-      return valuesOf(this.#pool.store).codec.encoder.encodeCopy(list);
-    } finally {
-      own?.endArguments();
-    }
-  }
-
   /** Like `submitWhenFits`, whether or not the queue has room. */
   send(call: Submission, list: ListSource): RefsOfCall | Promise<RefsOfCall> {
-    const { task, own, inputs, options, kind, hasSignal, stopped: signal = options.signal } = call;
+    const { task, inputs, options, kind, hasSignal, stopped: signal = options.signal } = call;
     const rules = jobOptionsOf(task.options, options, hasSignal);
     const { isDependent } = inputs;
     // Tasks that the scheduler may start ahead of others must not be deferred behind them.
@@ -130,13 +113,11 @@ export class TaskCalls {
     const request = { name: task.name, kind, key, priority, isDependent, signal, results, resultCount, send };
     const refs = () => {
       const [first, second] = results as [ObjectRef<number>, ObjectRef<StreamCell | null>];
-      own?.setResolved(inputs.refs);
-      if (kind === "submit" || kind === "submitAsync") this.#pool.shutdown.unread.watch(own!, first, results);
+      if (kind === "submit" || kind === "submitAsync") this.#pool.shutdown.unread.watch(first, results);
       return returns !== undefined ? [...results] : isStream ? new RefStream(first, second, this.#pool) : first;
     };
     return (
-      submitFor(this.#pool.sender, own, request, list, this.#pool.workers + this.#pool.otherWorkers || 1)?.then(refs) ??
-      refs()
+      this.#pool.sender.submit(request, list, this.#pool.workers + this.#pool.otherWorkers || 1)?.then(refs) ?? refs()
     );
   }
 
@@ -146,21 +127,15 @@ export class TaskCalls {
     return { consumes: true, refs: args.filter(isRef), isDependent };
   }
 
-  async #whenQueueHasSpace<T>(
-    { task, own }: Submission,
-    signal: AbortSignal | undefined,
-    submit: () => T | Promise<T>,
-  ): Promise<T> {
+  async #whenQueueHasSpace<T>(signal: AbortSignal | undefined, submit: () => T | Promise<T>): Promise<T> {
     try {
       // Recheck after waking, because another call may have filled the queue again.
       while (this.queueRoom <= 0 && !signal?.aborted) {
         const { promise, resolve } = Promise.withResolvers<void>();
         const forget = signal && whenAborted(signal, resolve);
-        if (own !== undefined) own.abort = resolve;
-        this.#waiting.push({ resolve, signal, own });
+        this.#waiting.push({ resolve, signal });
         await promise;
         forget?.();
-        if (own?.isCancelled) throw cancelled(task.name);
       }
       return await submit();
     } catch (error) {
@@ -179,9 +154,9 @@ export class TaskCalls {
   /** Wakes up to `count` of the calls that wait for space in the queue. One that finds none would lose its turn. */
   wake(count: number): void {
     for (let woken = 0; this.#waiting.length > 0 && woken < Math.min(count, this.queueRoom);) {
-      const { resolve, signal, own } = this.#waiting.shift()!;
+      const { resolve, signal } = this.#waiting.shift()!;
       resolve();
-      if (!signal?.aborted && !own?.isCancelled) woken++;
+      if (!signal?.aborted) woken++;
     }
   }
 
@@ -250,25 +225,6 @@ export class TaskCalls {
         return this.submitWhenFits({ ...call, kind: "map" }, list) as ObjectRef | Promise<ObjectRef>;
       },
     };
-  }
-}
-
-/** Like `CallSender.submit`, and records the inputs and results of the call in `own`. */
-export function submitFor(
-  sender: CallSender,
-  own: OwnCall | undefined,
-  request: CallRequest,
-  list: unknown,
-  concurrency: number,
-): Promise<void> | undefined {
-  own?.beginArguments();
-  try {
-    const sent = sender.submit(request, list, concurrency);
-    // The results of other calls would be retained.
-    if (own !== undefined && (sent !== undefined || request.kind === "run")) own.results = request.results;
-    return sent;
-  } finally {
-    own?.endArguments();
   }
 }
 

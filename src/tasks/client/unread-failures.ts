@@ -6,15 +6,15 @@
 import { attempt } from "../../base/attempt.ts";
 import type { WarningCode } from "../../base/warnings.ts";
 import { beforeCollecting } from "../../gc/thread.ts";
-import { isRef, type ObjectRef, type RefWatcher, weakCopyOf } from "../../object/ref.ts";
+import { type ObjectRef, type RefWatcher, weakCopyOf } from "../../object/ref.ts";
 import { now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { gateOf, refsOf, storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import { errorIn, isPending } from "../protocol/arguments.ts";
+import { errorIn, isPending, isStored } from "../protocol/arguments.ts";
 import type { TaskError } from "../protocol/errors.ts";
 import { errorTextOf, failureOf, requestedErrors } from "../protocol/failure.ts";
 import { UNREAD_POLL_MS, UNREAD_POLL_MS_PER_RESULT } from "../timeouts.ts";
-import type { OwnCall } from "./waits.ts";
+import type { LastFailure } from "./last-failure.ts";
 
 /** A pool warns of at most this many tasks. */
 const MAX_WARNINGS = 100;
@@ -37,30 +37,23 @@ class Watch implements RefWatcher {
   others: ObjectRef[] | undefined;
   hasEnded = false;
   failure: { readonly task: string; readonly message: string; readonly stack: string | null } | undefined;
+  readonly #weakResult: ObjectRef;
 
   constructor(
     result: ObjectRef,
-    readonly call: OwnCall,
+    readonly failures: LastFailure,
   ) {
     this.result = result;
-    call.setResult(result);
+    this.#weakResult = weaken(result);
   }
 
   onUse(): void {
     this.result = undefined;
-    this.call.onUse();
-  }
-
-  onGet<T>(targets: readonly unknown[], read: Promise<T>): Promise<T> {
-    return this.call.waits.deliver(callsOf(targets), read);
-  }
-
-  onFailedWait(targets: readonly unknown[]): void {
-    this.call.waits.onFailure(callsOf(targets));
   }
 
   onDispose(): void {
-    this.hasEnded ||= this.call.isStored;
+    const store = storeOfRef(this.#weakResult);
+    this.hasEnded ||= store !== undefined && isStored(store, this.#weakResult);
     this.check();
   }
 
@@ -73,13 +66,14 @@ class Watch implements RefWatcher {
   #check(store: Store, ref: ObjectRef): undefined {
     // A large result of another node stays pending here, and must not be retained forever.
     if (isPending(store, ref) && (refsOf(store).originOf(ref)?.isHere ?? true)) return;
-    const error = errorIn(store, weaken(ref));
+    const error = errorIn(store, this.#weakResult);
     this.result = undefined;
     if (error === undefined || requestedErrors.has(error as Error)) return;
     const { task = "", name, message } = error as Partial<TaskError>;
     const { stack } = errorTextOf(failureOf(error, { task, pid: 0 }));
     this.failure = { task, message: `${name}: ${message}`, stack };
-    this.result = weaken(ref);
+    this.failures.text ??= this.failure.message;
+    this.result = this.#weakResult;
   }
 
   /** Whether all refs to the results were dropped. A result is freed with its last ref, so this checks the store. */
@@ -89,23 +83,21 @@ class Watch implements RefWatcher {
   }
 }
 
-/** The calls whose `submit` has returned a ref among these values. */
-export function callsOf(values: readonly unknown[]): OwnCall[] {
-  const calls: OwnCall[] = [];
-  for (const value of values) if (isRef(value) && value.watcher instanceof Watch) calls.push(value.watcher.call);
-  return calls;
-}
-
 /** The results of a pool's calls that are not known to have been read, or to have succeeded. */
 export class UnreadFailures {
   #watches: Watch[] = [];
   #checkedAt = 0;
   #timer: Timeout | undefined;
   readonly #warned = new Set<string>();
+  readonly #failures: LastFailure;
+
+  constructor(failures: LastFailure) {
+    this.#failures = failures;
+  }
 
   /** Watches the results of a call. The first one is stored last. */
-  watch(call: OwnCall, result: ObjectRef, all?: readonly ObjectRef[]): void {
-    const watch = new Watch(result, call);
+  watch(result: ObjectRef, all?: readonly ObjectRef[]): void {
+    const watch = new Watch(result, this.#failures);
     result.watcher = watch;
     if (all !== undefined && all.length > 1) {
       watch.others = all.slice(1).map(weaken);
@@ -113,7 +105,7 @@ export class UnreadFailures {
     }
     const watches = this.#watches;
     if (watches.length > 0 && watches[watches.length - 1]!.result === undefined) watches.pop();
-    if (watches.push(watch) % CALLS_PER_CLOCK_READ === 0 && now() > this.#checkedAt + this.#intervalMs) this.#check();
+    if (watches.push(watch) % CALLS_PER_CLOCK_READ === 0 && now() > this.#checkedAt + this.#intervalMs) this.check();
     if (this.#timer !== undefined) return;
     this.#checkedAt = now();
     beforeCollecting.add(this.#release);
@@ -124,13 +116,13 @@ export class UnreadFailures {
 
   /** Forgets the unfinished calls, which fail because the pool stops. */
   onStop(): void {
-    this.#check();
+    this.check();
     this.#watches = this.#watches.filter(({ failure }) => failure !== undefined);
   }
 
   /** Warns of all unread failures. */
   close(): void {
-    this.#check(true);
+    this.check(true);
     this.#watches = [];
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -143,12 +135,12 @@ export class UnreadFailures {
   }
 
   #checkLater(): void {
-    const check = () => (this.#check() > 0 ? this.#checkLater() : this.close());
+    const check = () => (this.check() > 0 ? this.#checkLater() : this.close());
     this.#timer = startTimeout(check, this.#intervalMs).unref();
   }
 
-  // Returns the number of results that are left.
-  #check(isLast = false): number {
+  /** Looks for failures now. Returns the number of results that are left. */
+  check(isLast = false): number {
     // Decoding an error and warning of it run application code, which may make further calls.
     for (const watch of this.#watches.splice(0)) {
       watch.check();

@@ -1,7 +1,7 @@
 import { pause, race } from "../../base/async/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { warn } from "../../base/warnings.ts";
-import { idText, type ObjectRef, refAt } from "../../object/ref.ts";
+import type { ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { now, sleep, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { random } from "../../runtime/values/random.ts";
@@ -47,8 +47,6 @@ import { type ActorExit, actorGone, DISPOSED, type EndedActor } from "./actor-ex
 import { ActorProcess, type ActorProcesses, type ProcessEvents } from "./actor-process.ts";
 import { ActorQueue, type Call } from "./actor-queue.ts";
 import type { Client } from "./clients.ts";
-
-const MAX_DEPENDENCES = 10_000;
 
 /** What the host needs to start or restart an actor. */
 export interface ActorSettings extends ActorSource, ActorPlan {
@@ -304,11 +302,7 @@ export class ActorHost {
     for (const call of this.#state.calls.values()) call.isAborted = true;
     const failure = await this.#process?.dispose();
     const task = withoutFingerprints(this.settings.type);
-    if (failure === undefined) return;
-    this.disposalError = new TaskError(failure, { task, pid: this.#pid, node: this.#node });
-    // A cancelled call that blocks the thread keeps the dispose method from running.
-    if (this.#process?.hasDisposalTimedOut && this.#state.calls.values().some(call => call.isCancelled))
-      requestedErrors.add(this.disposalError);
+    if (failure !== undefined) this.disposalError = new TaskError(failure, { task, pid: this.#pid, node: this.#node });
   }
 
   /** Stops the actor's process, and ends the remaining calls. */
@@ -404,13 +398,6 @@ export class ActorHost {
         const call = this.#state.calls.get(number);
         if (call?.state === "sent") this.queue.finish(call, time, failed?.includes(number) === true);
       }
-    },
-    onAwait: ({ job, result, dependence }) => {
-      const call = this.#state.calls.get(job);
-      if (call === undefined) return;
-      // A method that makes one slow call after another would otherwise collect their entries.
-      if (call.dependences === undefined || call.dependences.size > MAX_DEPENDENCES) call.dependences = new Map();
-      call.dependences.set(idText(refAt(result)), dependence);
     },
     onThrew: ({ threw, error, durationMs }) => this.#record(threw, error, durationMs),
     onRequest: (message, from) => this.#services.onRequest(message, from, this),

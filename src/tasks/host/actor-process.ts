@@ -13,7 +13,6 @@ import { withoutFingerprints } from "../protocol/definitions.ts";
 import {
   type ActorMessage,
   type ActorTraits,
-  type AwaitReport,
   type FromClient,
   type FromWorker,
   type WorkerReports,
@@ -31,7 +30,6 @@ export interface ProcessEvents {
   /** Precedes `onExit`, unless the process has died in its constructor. */
   onConstructed(outcome: { readonly value: ActorTraits } | { readonly error: unknown }): void;
   onCalled(report: WorkerReports["called"]): void;
-  onAwait(report: AwaitReport): void;
   onThrew(report: WorkerReports["threw"]): void;
   onRequest(message: FromClient, from: Client): void;
   /** Runs in the store's gate, and so is repeated if the lock is stuck. */
@@ -50,7 +48,6 @@ export class ActorProcess {
   readonly #exit = new AbortController();
   readonly #disposed = Promise.withResolvers<string | undefined>();
   #isDisposable = false;
-  hasDisposalTimedOut = false;
 
   constructor(store: Store, workers: ActorProcesses, message: Omit<ActorMessage, "made">, events: ProcessEvents) {
     const { program, open, inlineStore, onOutput, keepAlive } = workers;
@@ -89,7 +86,6 @@ export class ActorProcess {
     const failed = (how: string) =>
       `Actor "${withoutFingerprints(this.#type)}" has stopped, but its dispose method ${how}.`;
     const onTimeout = () => {
-      this.hasDisposalTimedOut = true;
       const text = failed(`did not finish within ${timeoutMs} ms`);
       warn("PLASMID_BACKGROUND_FAILURE", text);
       return text;
@@ -112,10 +108,9 @@ export class ActorProcess {
     this.#events.onConstructed(outcome);
   }
 
-  readonly #receive = dispatcher<Pick<WorkerReports, "called" | "awaits" | "threw" | "disposed">, [], FromWorker>(
+  readonly #receive = dispatcher<Pick<WorkerReports, "called" | "threw" | "disposed">, [], FromWorker>(
     {
       called: report => this.#events.onCalled(report),
-      awaits: ({ awaits }) => this.#events.onAwait(awaits),
       threw: report => this.#events.onThrew(report),
       disposed: ({ thrown }) => this.#disposed.resolve(thrown),
     },

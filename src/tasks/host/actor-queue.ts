@@ -8,7 +8,7 @@ import type { Progress } from "../client/progress.ts";
 import { PendingResults } from "../client/signals.ts";
 import { errorIn, freeArguments, isPending, outcomeOf } from "../protocol/arguments.ts";
 import { cancelledCall, type Failure, rejectResults } from "../protocol/failure.ts";
-import { CONSTRUCTOR_CALL, type Dependence, type RefWords } from "../protocol/messages.ts";
+import { CONSTRUCTOR_CALL, type RefWords } from "../protocol/messages.ts";
 import { type MethodCall, resultsOf } from "../protocol/task-call.ts";
 import type { ActorState, QueuedCall } from "../state-machine/actor.ts";
 
@@ -21,8 +21,6 @@ export interface Call extends QueuedCall {
   wait: AbortController | undefined;
   /** Whether it was unfinished when its actor was stopped. */
   isAborted?: boolean;
-  /** What the actor has reported about the calls that it has made meanwhile, by the IDs of their results. */
-  dependences?: Map<string, Dependence>;
 }
 
 export interface QueueEvents {

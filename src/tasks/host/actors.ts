@@ -510,12 +510,13 @@ function isAwaited({ host, group }: Entry): boolean {
   return !host.isAbandoned && calls.some(({ request }) => !request.origin?.isInterrupted());
 }
 
-function idOf({ number, traits, settings: { concurrency, placement } }: ActorHost): ActorId {
+function idOf({ number, traits, settings: { concurrency, placement, detached } }: ActorHost): ActorId {
   return {
     number,
     ...(traits?.hasWith && { hasWith: true }),
     ...(traits?.members && { members: traits.members }),
     ...(concurrency > 1 && { concurrency }),
     ...(placement && { isPlaced: true }),
+    ...(detached && { isDetached: true }),
   };
 }

@@ -1,16 +1,14 @@
-/** Finds actors that wait for each other. A certain cycle is broken with an error, and any other is reported. */
+/** Warns of actors that may wait for each other. A host sees which calls a method has made, but not which it awaits. */
 
 import { attempt } from "../../base/attempt.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { idText, refAt } from "../../object/ref.ts";
-import { ignore } from "../../rpc/dispatch.ts";
 import { now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
-import { type GatedStore, gateOf } from "../../store/access.ts";
+import type { GatedStore } from "../../store/access.ts";
 import { isPending } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
-import { Failure, rejectResults } from "../protocol/failure.ts";
 import { CONSTRUCTOR_CALL, type WaitingCall } from "../protocol/messages.ts";
-import { type MethodCall, resultsOf } from "../protocol/task-call.ts";
+import type { MethodCall } from "../protocol/task-call.ts";
 import type { Job } from "../state-machine/job.ts";
 import { DEADLOCK_POLL_MS } from "../timeouts.ts";
 import { GroupHost } from "./actor-group.ts";
@@ -75,44 +73,33 @@ export function waitingCalls(
         .map(({ result }) => idText(result));
     const nameOf = (method: string) => `${withoutFingerprints(first.settings.type)}.${method}`;
     if (isConstructing)
-      yield {
-        ...common,
-        id: common.target,
-        name: nameOf("constructor"),
-        mayAwait: madeBy(CONSTRUCTOR_CALL),
-        awaits: [],
-      };
-    for (const { number, request, isCancelled, dependences } of queue.state.calls.values()) {
+      yield { ...common, id: common.target, name: nameOf("constructor"), mayAwait: madeBy(CONSTRUCTOR_CALL) };
+    for (const { number, request, isCancelled } of queue.state.calls.values()) {
       // A call that was cancelled, for example by its timeout, still holds its actor until it returns.
-      const mayAwait = madeBy(number).filter(id => dependences?.get(id) !== "no");
+      const mayAwait = madeBy(number);
       // A group takes back the calls that it has lent, unless they start.
       const mayBeQueued = isNested(target, request) && !isCancelled && !request.loan?.ticket;
       if (mayAwait.length === 0 && !(mayBeQueued && isPending(store, request.result))) continue;
-      const awaits = mayAwait.filter(id => dependences?.get(id) === "yes");
-      yield { ...common, id: idText(request.result), name: nameOf(request.method), mayAwait, awaits };
+      yield { ...common, id: idText(request.result), name: nameOf(request.method), mayAwait };
     }
   }
   return targets.filter(isHere).flatMap(target => [...listCalls(target).take(MAX_LISTED)]);
 }
 
 /** Returns calls that each wait for the next, and whose last is in the queue of `target`, behind the first. */
-function findCycle(
-  calls: readonly WaitingCall[],
-  target: Target,
-  edge: "awaits" | "mayAwait",
-): WaitingCall[] | undefined {
+function findCycle(calls: readonly WaitingCall[], target: Target): WaitingCall[] | undefined {
   const stuck = new Map(calls.map(call => [call.id, call]));
   let running = new Map<string, WaitingCall[]>();
   // A call with edges has started. Any other is stuck only if such calls take all the concurrency of its actors.
   const awaitedBy = (call: WaitingCall): WaitingCall[] => {
-    if (call[edge].length > 0) return call[edge].flatMap(id => stuck.get(id) ?? []);
+    if (call.mayAwait.length > 0) return call.mayAwait.flatMap(id => stuck.get(id) ?? []);
     const holders = call.actors.map(actor => running.get(actor) ?? []);
     return holders.every(({ length }) => length >= call.concurrency) ? holders.flat() : [];
   };
   for (let size = -1; size !== stuck.size;) {
     ({ size } = stuck);
     running = Map.groupBy(
-      stuck.values().filter(call => call[edge].length > 0),
+      stuck.values().filter(call => call.mayAwait.length > 0),
       call => call.target,
     );
     for (const call of stuck.values()) if (awaitedBy(call).length === 0) stuck.delete(call.id);
@@ -124,7 +111,7 @@ function findCycle(
       .map(call => [call, [call]]),
   );
   for (const [call, path] of paths) {
-    if (call.target === idOf(target) && call[edge].length === 0) return path;
+    if (call.target === idOf(target) && call.mayAwait.length === 0) return path;
     for (const next of awaitedBy(call)) if (!paths.has(next)) paths.set(next, [...path, next]);
   }
   return undefined;
@@ -151,14 +138,6 @@ export function watchDeadlocks(host: Host, store: GatedStore): Timeout {
     stall.checkAt = now() + Math.min(now() - stall.since, timeouts.actorWarningMs) / 4;
     return calls.values().some(({ request }) => isNested(target, request));
   };
-  const breakCycle = (target: Target, cycle: readonly WaitingCall[]) => {
-    const { id, name: task } = cycle.at(-1)!;
-    const call = target.queue.state.calls.values().find(({ request }) => idText(request.result) === id);
-    if (call === undefined) return;
-    const message = `Actors wait for each other: ${describeCycle(cycle)}. ${ADVICE}`;
-    rejectResults(store, resultsOf(call.request), new Failure({ kind: "deadlock", message, task, pid: 0 }));
-    gateOf(store).run(store => void target.cancel(store, call.request.result), ignore);
-  };
   const suspect = (target: Target, cycle: readonly WaitingCall[]) => {
     const ids = String(cycle.map(({ id }) => id));
     if (suspicions.get(target)?.ids !== ids) suspicions.set(target, { ids, warnAt: now() + timeouts.actorWarningMs });
@@ -177,13 +156,8 @@ export function watchDeadlocks(host: Host, store: GatedStore): Timeout {
     const targets = due.filter(target => actorsOf(target).every(({ id, isLocal }) => !isLocal || waiting.has(id)));
     if (targets.length > 0 && host.placement !== undefined) calls = calls.concat(await host.placement.waitingCalls());
     for (const target of store.closed ? [] : targets) {
-      const certain = findCycle(calls, target, "awaits");
-      if (certain !== undefined && isHere(target)) {
-        breakCycle(target, certain);
-        calls = calls.filter(call => call !== certain.at(-1));
-      }
       // The node that owns an actor has the clients to warn.
-      const cycle = certain === undefined && !isGuest(target) && findCycle(calls, target, "mayAwait");
+      const cycle = !isGuest(target) && findCycle(calls, target);
       if (cycle) suspect(target, cycle);
     }
   };

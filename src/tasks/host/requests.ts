@@ -9,7 +9,6 @@ import type { ServedCode } from "../code/served-code.ts";
 import { isPending, isStored } from "../protocol/arguments.ts";
 import { Failure, failureOf, rejectResults, requestFailure } from "../protocol/failure.ts";
 import type {
-  AbandonRequest,
   ActorAddress,
   ActorId,
   ActorRequest,
@@ -42,7 +41,6 @@ interface Host {
   readonly answers: Answerers;
   accept(call: TaskCall, owner: number, parent: number | undefined): void;
   cancel(store: Store, result: ObjectRef): void;
-  abandon(store: Store, request: AbandonRequest): void;
   actorModule(module: string, owner: number): string;
   createActor: Actors["create"];
   callActor(actor: ActorAddress, call: MethodCall): void;
@@ -90,8 +88,6 @@ export class Requests {
       this.#host.clients.watch();
     },
     cancel: ({ cancel }, store) => this.#host.cancel(store, refAt(cancel)),
-    abandoned: (request, store) => this.#host.abandon(store, request),
-    cancelAbandoned: (request, store) => this.#host.abandon(store, request),
     gate: ({ gate, goesOn }, store) => this.#resumeStream(store, gate, goesOn),
     callActor: ({ callActor: sent }, store, { client, owner, actor }) => {
       const { method, actor: address } = sent;

@@ -14,20 +14,12 @@ import type { Progress } from "../client/progress.ts";
 import type { ServedCode } from "../code/served-code.ts";
 import type { OutputListener } from "../process/output-relay.ts";
 import { hasYielded } from "../protocol/arguments.ts";
-import type {
-  AbandonRequest,
-  ActorAddress,
-  ActorId,
-  ClientRequests,
-  FoundActor,
-  Welcome,
-} from "../protocol/messages.ts";
+import type { ActorAddress, ActorId, ClientRequests, FoundActor, Welcome } from "../protocol/messages.ts";
 import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
 import { awaitedBy } from "../scheduler/explain.ts";
 import { Scheduler, type SchedulerOptions } from "../scheduler/scheduler.ts";
 import { isCancelled } from "../state-machine/cancel.ts";
 import { isAssigned, isOnWorker, type Job } from "../state-machine/job.ts";
-import { AbandonedCalls } from "./abandoned-calls.ts";
 import { GroupHost } from "./actor-group.ts";
 import type { ActorServices } from "./actor-host.ts";
 import type { ActorProcesses } from "./actor-process.ts";
@@ -69,7 +61,6 @@ export class TaskHost {
   readonly welcome: Welcome;
   readonly #store: GatedStore;
   readonly #served: ServedCode | undefined;
-  readonly #abandoned = new AbandonedCalls();
   readonly requests: Requests;
   readonly scheduler: Scheduler;
   /** Undefined outside a cluster. */
@@ -282,6 +273,13 @@ export class TaskHost {
     return this.placement.countCalls(owner, max - count).then(elsewhere => count + elsewhere);
   }
 
+  // Of an actor that another node owns, only the calls from this node are known.
+  #countCallsOf(actor: ActorAddress): number {
+    if (this.#isRemote(actor)) return this.placement!.actorCalls.countTo(actor);
+    const target = this.actorRegistry.targets.find(({ number }) => number === actor.number);
+    return target?.queue.wantedCalls().reduce(count => count + 1, 0) ?? 0;
+  }
+
   /** Removes a client, cancels its tasks, and stops its named actors unless they are detached. */
   disconnect(owner: number): void {
     // Its postponed requests go first.
@@ -303,11 +301,6 @@ export class TaskHost {
   cancel(store: Store, result: ObjectRef): void {
     if (!this.scheduler.cancel(store, result) && !this.actorRegistry.cancel(store, result))
       this.placement?.actorCalls.cancel(result);
-  }
-
-  abandon(store: Store, request: AbandonRequest): void {
-    if ("by" in request) this.#abandoned.add(store, request.by, request.abandoned);
-    else for (const result of this.#abandoned.take(store, request.cancelAbandoned)) this.cancel(store, result);
   }
 
   /** See `Actors.create`. */
@@ -372,6 +365,7 @@ export class TaskHost {
     trace: () => this.scheduler.history.trace,
     countRunning: (parent, owner) => this.#countRunning(owner, parent),
     countCalls: ({ max, isAll }, owner) => (this.#draining && !isAll ? undefined : this.countCalls(owner, max, isAll)),
+    countActorCalls: actors => actors.reduce((sum, actor) => sum + this.#countCallsOf(actor), 0),
     // An actor that disposes of itself would wait for its own call.
     endActor: ({ actor, waitMs }, _, asker) =>
       this.disposeActor(actor, this.actorRegistry.get(asker ?? 0)?.id === String(actor.number) ? undefined : waitMs),

@@ -204,7 +204,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
    * `drain: false` cancels them at once, also during an earlier `close`. `drain: true` leaves the store open for reading
    * results, until a later `close()`.
    *
-   * Disposal closes the pool too, but if a wait has just failed, it first cancels the calls that are being waited for.
+   * Disposal does the same as `close()`, also when an error ends its block.
    *
    * @throws (rejects) UnfinishedCallsError, after the pool has closed; InvalidArgumentError
    * @example
@@ -271,9 +271,8 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     this.tasks.wake(Infinity);
   }
 
-  /** Like `close`, but if a wait has just failed, it first cancels the calls that are being waited for. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.shutdown.close(this.#closable, undefined, this.abandonment());
+    await this.close();
   }
 
   /** @internal */

@@ -6,7 +6,6 @@ import { currentContext, currentJob } from "../client/context.ts";
 import { definedTasks } from "../client/task.ts";
 import { putArguments } from "../protocol/arguments.ts";
 import {
-  type AbandonRequest,
   type ActorAddress,
   type ActorId,
   type Answers,
@@ -78,12 +77,6 @@ export class LinkedPool extends PoolClient {
   protected cancelSent(result: ObjectRef): void {
     this.flush();
     this.#send({ cancel: wordsOf(result) });
-  }
-
-  /** @internal */
-  protected abandon(request: AbandonRequest): void {
-    this.flush();
-    this.#send(request);
   }
 
   /** @internal */

@@ -1,5 +1,4 @@
 import {
-  DeadlockError,
   DirectoryUnavailableError,
   InvalidArgumentError,
   LockTimeoutError,
@@ -51,7 +50,6 @@ const REFUSALS = {
   directory: DirectoryUnavailableError,
   node: NodeUnavailableError,
   version: VersionError,
-  deadlock: DeadlockError,
 } as const;
 
 type Refusal = keyof typeof REFUSALS;

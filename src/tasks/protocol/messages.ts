@@ -253,16 +253,6 @@ export interface CallMessage {
   readonly isRetryable?: boolean | undefined;
 }
 
-/** Whether a method can return only after a call that it has made. */
-export type Dependence = "yes" | "maybe" | "no";
-
-/** Describes the call with this `result`, which an actor has made during its own call `job`. */
-export interface AwaitReport {
-  readonly job: number;
-  readonly result: RefWords;
-  readonly dependence: Dependence;
-}
-
 /** An unfinished actor call, in the search for deadlocks. A call's ID is that of its result, which all nodes share. */
 export type WaitingCall = is.Shape<typeof isWaitingCall>;
 export const isWaitingCall = is.object({
@@ -272,9 +262,8 @@ export const isWaitingCall = is.object({
   target: is.string,
   actors: is.array(is.string),
   concurrency: is.count,
-  /** The unfinished calls that it or its subtasks have made, and those of them without which it cannot return. */
+  /** The unfinished calls that it or its subtasks have made. */
   mayAwait: is.array(is.string),
-  awaits: is.array(is.string),
 });
 
 /** Describes a host to its clients. */
@@ -428,6 +417,7 @@ export interface ActorId extends ActorAddress {
   readonly concurrency?: number;
   /** Set if it has `cpus`, `resources` or `near`. */
   readonly isPlaced?: boolean;
+  readonly isDetached?: boolean;
   /** For a group, the numbers of its actors. They share its token and its `concurrency`. */
   readonly actors?: readonly number[] | undefined;
 }
@@ -474,6 +464,7 @@ const SUBJECTS = {
   trace: is.absent,
   countRunning: is.count,
   countCalls: is.object({ max: is.count, isAll: is.boolean }),
+  countActorCalls: is.array(isActorAddress as is.Schema<ActorAddress>),
   endActor: is.object({ actor: isActorAddress as is.Schema<ActorAddress>, waitMs: is.count }),
 };
 
@@ -487,6 +478,7 @@ export interface Answers {
   countRunning: number;
   /** Undefined if the server is stopping, unless `isAll`. */
   countCalls: number | undefined;
+  countActorCalls: number;
   endActor: number;
 }
 
@@ -503,10 +495,6 @@ export interface ClientRequests {
     hasNewCode?: boolean | undefined;
   };
   cancel: { cancel: RefWords };
-  /** The call with the result `by` has thrown while it was waiting for these. See `AbandonedCalls`. */
-  abandoned: { abandoned: readonly RefWords[]; by: RefWords };
-  /** Cancels what these failed calls have abandoned. */
-  cancelAbandoned: { cancelAbandoned: readonly RefWords[] };
   /** Resumes or stops a paused generator, which may be on another node. `gate` is the ref of its checkpoint. */
   gate: { gate: string; goesOn: boolean };
   /** Sent only by the host's child processes. `job` is the job that printed the output. */
@@ -516,16 +504,12 @@ export interface ClientRequests {
   ask: { ask: Question; about: unknown; answer: RefWords };
 }
 
-export type AbandonRequest = ClientRequests["abandoned" | "cancelAbandoned"];
-
 const isUnhurried = is.optional(is.oneOf(true));
 
 /** Validates a message that a client has sent to a server. */
 export const isClientRequest = is.tagged<ClientRequests>({
   submit: is.object({ submit: is.array(isSubmit), hasNewCode: is.optional(is.boolean), isUnhurried }),
   cancel: is.object({ cancel: isRefWords }),
-  abandoned: is.object({ abandoned: is.array(isRefWords), by: isRefWords }),
-  cancelAbandoned: is.object({ cancelAbandoned: is.array(isRefWords) }),
   gate: is.object({ gate: is.string, goesOn: is.boolean }),
   printed: is.never,
   callActor: is.object({ callActor: isActorCall, isUnhurried }),
@@ -557,7 +541,6 @@ export interface WorkerReports {
   isFull: { isFull: boolean };
   /** Calls that an actor has finished, and those of them that have `failed`. */
   called: { called: readonly number[]; failed?: readonly number[] | undefined };
-  awaits: { awaits: AwaitReport };
   /** A method of a server's actor has thrown. */
   threw: { threw: string; error: ErrorText; durationMs: number };
   /** An actor's dispose method has returned or thrown. */

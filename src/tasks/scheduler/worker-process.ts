@@ -221,7 +221,6 @@ export class WorkerProcess implements Executor {
       retire: () => this.#host.emit({ type: "retire", worker: this.#worker }),
       stale: ({ stale }) => this.#onStale(stale),
       called: ignore,
-      awaits: ignore,
       threw: ignore,
       disposed: ignore,
     },

@@ -12,7 +12,6 @@ import { gateOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { type Actor, type ActorType, actorProcess, definedActors } from "../client/actor.ts";
 import { membersOf } from "../client/actor-members.ts";
-import { AwaitedCalls } from "../client/awaited-calls.ts";
 import { Cancellation, contextOf, runInContext } from "../client/context.ts";
 import { isIterator } from "../client/returned.ts";
 import { freeArguments, isPending, resolveArguments } from "../protocol/arguments.ts";
@@ -80,7 +79,6 @@ export class ActorRunner {
   /** Calls finished since the last report. */
   readonly #done: number[] = [];
   #failed: number[] | undefined;
-  readonly #awaited: AwaitedCalls;
   #timer: Timeout | undefined;
   /** The number of generators that wait for their readers. */
   #pausedCount = 0;
@@ -98,7 +96,6 @@ export class ActorRunner {
     this.#message = message;
     this.#send = send;
     this.#onFailure = onFailure;
-    this.#awaited = new AwaitedCalls(message.number, awaits => send({ awaits }));
     void inEmptyContext(() => outsideReplay(() => this.#construct()));
   }
 
@@ -136,7 +133,6 @@ export class ActorRunner {
   /** Discards the queued calls, aborts the running ones, and starts no new ones. The host fails them all. */
   end(): void {
     this.#queue.length = 0;
-    this.#awaited[Symbol.dispose]();
     this.#object = undefined;
     for (const cancellation of [...this.#running.values(), this.#life]) cancellation.abort();
   }
@@ -230,9 +226,7 @@ export class ActorRunner {
     const invokeMethod = (...values: never[]) => {
       if (typeof object[method] !== "function" || method === "constructor")
         throw new TypeError(`the actor has no method "${method}"`);
-      const code = object[method] as (...args: unknown[]) => unknown;
-      this.#awaited.running.set(job, { object, method: code, invoker: invokeMethod });
-      const value = code.apply(object, values);
+      const value = (object[method] as (...args: unknown[]) => unknown).apply(object, values);
       if (isIterator(value) === (first !== undefined)) return value;
       if (first !== undefined) throw new TypeError(`"${method}" is no generator any more: look the actor up again`);
       const advice = `Declare it as async *${method}(), or return an array`;
@@ -268,7 +262,6 @@ export class ActorRunner {
     if (outcome !== "done" && isPending(this.#store, call.results[0]!))
       await this.#store.wait([call.results[0]!]).catch(ignore);
     this.#running.delete(job);
-    this.#awaited.running.delete(job);
     // A group sends the next calls only when it hears of these.
     this.#report(job, outcome !== "done", ticket !== undefined && this.#done.length + 1 >= this.#queue.length);
     this.#next();

@@ -1,6 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { pause } from "../../base/async/race.ts";
-import { attempt } from "../../base/attempt.ts";
 import { isImmutable, type Preserved } from "../../object/encoded.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
@@ -152,14 +151,8 @@ async function callFunction(
     each
       ? runEach(store, found, runnable, { list, shared: stored.shared, errors }, running, deliver)
       : whenReturned(() => run(...values), deliver);
-  try {
-    const delivery = runInContext(running, context ? () => restoreContext(context, call, errors!) : call);
-    return delivery instanceof Promise ? await delivery : delivery;
-  } catch (error) {
-    // Reporting must not replace the task's own error.
-    attempt(() => running.onThrow?.(results[0]!));
-    throw error;
-  }
+  const delivery = runInContext(running, context ? () => restoreContext(context, call, errors!) : call);
+  return delivery instanceof Promise ? await delivery : delivery;
 }
 
 type Chunk = Pick<PendingResults, "errors"> & { readonly list: unknown[]; readonly shared: ArgumentList["shared"] };
