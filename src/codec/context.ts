@@ -71,10 +71,12 @@ export interface DecodeContext extends BackReferenceReader {
   readonly code: boolean;
   /** The `DecoderOptions`, for objects that decode parts later. */
   readonly options: ReaderOptions | undefined;
-  /** This process's exported classes whose state is not the one in the message. */
-  readonly copiedClasses: readonly object[];
-  /** Decodes the message again, with a class added to `copiedClasses`. */
-  restartWithCopyOf(type: object): never;
+  /** This process's exported classes and constants whose state is not the one in the message. */
+  readonly copied: readonly object[];
+  /** Decodes the message again, with a class or constant added to `copied`. */
+  restartWithCopyOf(own: object): never;
+  /** Calls `check` once the whole message has been read. */
+  atEnd(check: () => void): void;
   /** Whether the decoded parts of a class equal those of this process. */
   isSame(decoded: object, existing: object, listFunctions: FunctionLister): boolean;
   /** Fails if an object that is restored without its constructor lacks private members. */

@@ -164,9 +164,10 @@ export class Decoder extends CompositeReader {
       if (source[start]! >= c.EXT8 && source[start]! <= c.EXT32) this.readHeader();
       const value = this.read(0);
       if (this.p !== end) this.fail("trailing bytes after the value");
+      if (this.finalChecks !== null) for (const check of this.finalChecks) check();
       return value;
     } catch (error) {
-      if (error instanceof Restart) copied = error.type;
+      if (error instanceof Restart) copied = error.own;
       else if (!detectFrozenPrototype()) throw withCallerStack(error);
     } finally {
       openMessages--;
@@ -174,6 +175,7 @@ export class Decoder extends CompositeReader {
       this.objects = null;
       this.shapes = null;
       this.exported = null;
+      this.finalChecks = null;
       if (this.format !== 1) this.releaseStrings();
       if (this.maxHeight > 0) this.releaseValues(openMessages === 0);
       this.releaseCopy();
@@ -184,12 +186,12 @@ export class Decoder extends CompositeReader {
   }
 
   private decodeAgain(copied: object | undefined, ...message: Parameters<Decoder["decodeFrom"]>): unknown {
-    const { copiedClasses } = this;
-    if (copied !== undefined) this.copiedClasses = [...copiedClasses, copied];
+    const earlier = this.copied;
+    if (copied !== undefined) this.copied = [...earlier, copied];
     try {
       return this.decodeFrom(...message);
     } finally {
-      this.copiedClasses = copiedClasses;
+      this.copied = earlier;
     }
   }
 

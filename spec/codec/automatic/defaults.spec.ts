@@ -14,7 +14,7 @@ const project = new Project({
     export const METRICS = new Metrics();
 
     export class Rule { static ANY = new Rule(); static ALL = new Rule(); pattern = /a/; tags = Object.freeze(["a"]); self = this; }
-    export class Sealed { static ONE = Object.freeze(new Sealed()); items = []; }
+    export class Sealed { static ONE = Object.freeze(new Sealed()); static TWO = Object.freeze(new Sealed()); items = []; }
     export class Layout { static DEFAULT = new Layout(); columns = []; }
     export class Role { static ADMIN = new Role(); static GUEST = new Role(); rights = []; layout = Layout.DEFAULT; }
     export class Grant { static NONE = Object.freeze(new Grant()); role = Role.GUEST; metrics = METRICS; }
@@ -59,10 +59,10 @@ function statuses(label: string): string {
     Status.OPEN.next = Status.CLOSED;
     Status.CLOSED.next = Status.OPEN;
     export class Step { seen = null; get title() { if (this.seen === null) this.seen = new Set(); this.seen.add(Math.random()); return "step"; } }
-    export const FIRST = new Step(), LAST = new Step();
-    Object.assign(FIRST, { next: LAST }).next.next = FIRST;
+    Object.assign(Step, { FIRST: new Step(), LAST: new Step() });
+    Object.assign(Step.FIRST, { next: Step.LAST }).next.next = Step.FIRST;
     export class Secret { static A = new Secret(); static B = new Secret(); #id = 1; get title() { return (this.cached ??= this.#id); } }
-    export class Fixed { static OPEN = Object.freeze(new Fixed()); label = "${label}"; tags = ["${label}"]; }
+    export class Fixed { static OPEN = Object.freeze(new Fixed()); static CLOSED = Object.freeze(new Fixed()); label = "${label}"; tags = ["${label}"]; }
     export const EXPORTED = Object.freeze(new Fixed());
     export class Loose { static OPEN = new Loose(); static CLOSED = new Loose(); label = "${label}"; }`;
 }
@@ -173,7 +173,7 @@ describe.each(EACH)("constants on %s", runtime => {
     ["the reader", "", "all.map(one => one.title);"],
     ["both", "all.map(one => one.title);", "all.map(one => one.title);"],
   ])("a member of an enum keeps its identity and its memo works, if %s has filled that", async (_, writer, reader) => {
-    const start = `import * as s from "./status.js"; const all = [s.Status.OPEN, s.Status.CLOSED, s.FIRST, s.LAST, s.Secret.A];`;
+    const start = `import * as s from "./status.js"; const all = [s.Status.OPEN, s.Status.CLOSED, s.Step.FIRST, s.Step.LAST, s.Secret.A];`;
     await project.run(runtime, `${start} ${writer} save(all);`);
     const program = `${start} ${reader}
       const same = async () => (await load()).every((one, i) => one === all[i]);
@@ -182,7 +182,7 @@ describe.each(EACH)("constants on %s", runtime => {
     expect(await project.run(runtime, program)).toEqual([true, titles, true, false]);
   });
 
-  test("after a deploy has changed their contents, frozen ones keep their identity, and others are copies", async () => {
+  test("after a deploy has changed their contents, frozen members of an enum keep their identity, and others are copies", async () => {
     const start = `import * as s from "./deployed.js"; const all = [s.Fixed.OPEN, s.EXPORTED, s.Loose.OPEN];`;
     project.write({ "deployed.js": statuses("before") });
     await project.run(runtime, `${start} save(all);`);
@@ -193,7 +193,7 @@ describe.each(EACH)("constants on %s", runtime => {
     expect(await project.run(runtime, program)).toEqual([
       [
         [true, "after"],
-        [true, "after"],
+        [false, "before"],
         [false, "before"],
       ],
       true,

@@ -34,7 +34,10 @@ function findStatics(value: object, prototype: object): WeakMap<object, Constant
   for (let at: unknown = type; typeof at === "function"; at = Object.getPrototypeOf(at))
     for (const key of keysOf(at).filter(key => IDENTIFIER.test(key))) {
       const member = staticOf(value, key);
-      if (member !== undefined && !keys.has(member)) keys.set(member, key);
+      // A variable such as `current` may hold a member too.
+      const known = keys.get(member!);
+      if (member !== undefined && (known === undefined || (isCapitalized(key) && !isCapitalized(known))))
+        keys.set(member, key);
     }
   // A single `static instance` or `static current` is a variable.
   const fixed = [...keys].filter(([member, key]) => keys.size > 1 || isCapitalized(key) || Object.isFrozen(member));

@@ -63,7 +63,7 @@ export const functionType: Composite<Function> = {
     if (environment !== null && !(environment instanceof BuiltEnvironment)) return null;
     // An exported class is assumed to be in the sender's state, until `fill` has seen that.
     const own = id === null ? undefined : loadedClass(id, decoder);
-    if (own !== undefined && !decoder.copiedClasses.includes(own)) return own;
+    if (own !== undefined && !decoder.copied.includes(own)) return own;
     const known = id === null || own !== undefined ? undefined : reusableClass(id, Math.floor(traits / STATE_UNIT));
     if (known !== undefined) return known;
     const fn = build(text, traits, environment, decoder);

@@ -16,13 +16,13 @@ import { COMPOSITE, ObjectReader } from "./object-reader.ts";
 
 /** Maximum number of values that `refersBefore` scans to improve an error message. */
 const MAX_SCANNED_FIELDS = 1000;
-const NO_CLASSES: readonly object[] = [];
+const NO_COPIES: readonly object[] = [];
 const MAYBE_INCOMPLETE =
   "; its data refers to objects that may not be complete yet, because they contain this one; store the references and read them later";
 
 /** Thrown by `restartWithCopyOf`. */
 export class Restart {
-  constructor(readonly type: object) {}
+  constructor(readonly own: object) {}
 }
 
 /** Reads the fields of a `Composite`, and builds its object. `DecodeContext` documents the abstract members. */
@@ -32,7 +32,8 @@ export abstract class CompositeReader extends ObjectReader implements DecodeCont
   /** @internal */
   abstract readonly options: ReaderOptions | undefined;
   /** @internal */
-  copiedClasses: readonly object[] = NO_CLASSES;
+  copied: readonly object[] = NO_COPIES;
+  protected finalChecks: (() => void)[] | null = null;
   /** Spares consecutive instances of one class a lookup. */
   private checkedClass: unknown = null;
 
@@ -192,8 +193,14 @@ export abstract class CompositeReader extends ObjectReader implements DecodeCont
   }
 
   /** @internal */
-  restartWithCopyOf(type: object): never {
-    throw new Restart(type);
+  restartWithCopyOf(own: object): never {
+    throw new Restart(own);
+  }
+
+  /** @internal */
+  atEnd(check: () => void): void {
+    this.finalChecks ??= [];
+    this.finalChecks.push(check);
   }
 
   /** Whether `fields` refer to an earlier object, which may be an ancestor that is still being decoded. */

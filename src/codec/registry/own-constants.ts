@@ -2,7 +2,7 @@
 
 import { isProxy } from "node:util/types";
 import { isSameKind, staticOf } from "../automatic/constants.ts";
-import { isConstant, isOneOfSeveral } from "../automatic/enums.ts";
+import { hasExportedSibling, isConstant, isEnumMember } from "../automatic/enums.ts";
 import { loadedValue } from "../automatic/resolve.ts";
 import { customOf } from "../classes/serializers.ts";
 import type { DecodeContext } from "../context.ts";
@@ -10,7 +10,7 @@ import { markForeign } from "../types/custom.ts";
 import { builtinTypeOf } from "./by-prototype.ts";
 import { addGuards, hasOwnClass, isRef, staysWritable, walk } from "./freeze.ts";
 import { methodsOf } from "./private-state.ts";
-import { countedKeys, hasNativeState, hasSameContents } from "./same-contents.ts";
+import { compareData, countedKeys, hasNativeState, hasSameContents } from "./same-contents.ts";
 
 type Key = string | symbol;
 
@@ -35,34 +35,55 @@ function dataKeysOf(object: object, keys: readonly Key[]): Key[] {
 const ASSIGNED = /\bthis\.([\w$]+)\s*[?|]*=(?!=)/g;
 const MEMOIZED = /\bthis\.([\w$]+)\s*[?|]{2}=/g;
 
-/** Returns this process's own constant for a copy if that is frozen, or an equal member of an enum. Otherwise the copy. */
+/** Returns this process's own constant for a copy if that is the same member of an enum, or has the same data. */
 export function applyConstantHint(copy: object, place: string, decoder: DecodeContext): object {
   const own = place.includes(" ") ? loadedValue(place, decoder.options) : staticOf(copy, place);
   if (!isSameKind(own, copy) || own === copy) return copy;
-  const usesExports = decoder.options?.automaticNames === true;
-  if (isFrozenByProgram(own)) freezeParts([own], usesExports);
-  else {
-    if (!isOneOfSeveral(own, usesExports)) return copy;
-    const shared = dataKeysOf(own, dataKeysOf(copy, Reflect.ownKeys(copy)));
-    const keys = countedKeys(copy, copy, shared);
-    if (!hasSameContents(copy, own, { keys, isConstant: part => isConstant(part, usesExports) })) return copy;
-    lockMember(own, shared, usesExports);
-  }
+  const accepts = isEnumMember(own) ? acceptsMember : acceptsEqual;
+  if (!accepts(copy, own, decoder, decoder.options?.automaticNames === true)) return copy;
   decoder.replace(copy, own);
   return markForeign(own);
 }
 
-/** Protects a constant of which a message has only its automatic name. */
+function acceptsMember(copy: object, own: object, _: DecodeContext, usesExports: boolean): boolean {
+  if (isFrozenByProgram(own)) freezeParts([own], usesExports);
+  else {
+    const shared = dataKeysOf(own, dataKeysOf(copy, Reflect.ownKeys(copy)));
+    const keys = countedKeys(copy, copy, shared);
+    if (!hasSameContents(copy, own, { keys, isConstant: part => isConstant(part, usesExports) })) return false;
+    lock(own, shared, usesExports);
+  }
+  return true;
+}
+
+function acceptsEqual(copy: object, own: object, decoder: DecodeContext, usesExports: boolean): boolean {
+  const isFrozen = isFrozenByProgram(own);
+  if (!(isFrozen || (usesExports && hasExportedSibling(own))) || decoder.copied.includes(own)) return false;
+  // An object that was read before the copy may contain it, and is then incomplete until the end of the message.
+  const parts = decoder.objectsFrom(copy);
+  const isComplete = (part: object) => parts?.has(part) !== false;
+  const outcome = compareData(copy, own, isComplete);
+  if (outcome === false) return false;
+  decoder.atEnd(() => {
+    if (outcome === undefined && !compareData(copy, own, () => true)) decoder.restartWithCopyOf(own);
+    if (!isFrozen) lock(own, dataKeysOf(own, Reflect.ownKeys(own)), usesExports);
+  });
+  return true;
+}
+
+/** Protects a constant of which a message has only its automatic name. Before 0.11, that was not always an enum's member. */
 export function namedConstant(own: object): object {
-  if (isFrozenByProgram(own)) freezeParts([own], true);
-  else if (isOneOfSeveral(own, true)) lockMember(own, dataKeysOf(own, Reflect.ownKeys(own)), true);
+  if (isEnumMember(own)) {
+    if (isFrozenByProgram(own)) freezeParts([own], true);
+    else lock(own, dataKeysOf(own, Reflect.ownKeys(own)), true);
+  }
   return markForeign(own);
 }
 
 const locked = new WeakSet<object>();
 
-/** Makes these properties of an enum's member deeply read-only. It stays extensible, and null stays writable, so that it can gain a memo. */
-function lockMember(own: object, keys: readonly Key[], usesExports: boolean): void {
+/** Makes these properties of a constant deeply read-only. It stays extensible, and null stays writable, so that it can gain a memo. */
+function lock(own: object, keys: readonly Key[], usesExports: boolean): void {
   const open = keys.filter(
     key => dataAt(own, key) !== null && (!locked.has(own) || Object.getOwnPropertyDescriptor(own, key)!.writable),
   );
@@ -75,14 +96,14 @@ function lockMember(own: object, keys: readonly Key[], usesExports: boolean): vo
   freezeParts([...(builtinTypeOf(own)?.contents(own) ?? []), ...open.map(key => dataAt(own, key))], usesExports);
 }
 
-/** Freezes objects of this process deeply, as far as they keep working. Constants that are not frozen keep their own rules. */
+/** Freezes objects of this process deeply, as far as they keep working. Constants keep their own rules, unless they are frozen members. */
 function freezeParts(roots: readonly unknown[], usesExports: boolean): void {
   if (roots.every(root => wasFrozen.has(root as object))) return;
   const isSkipped = (part: object) =>
     wasFrozen.has(part) ||
     isRef(part) ||
     customOf(part) !== null ||
-    (!Object.isFrozen(part) && hasOwnClass(part) && isConstant(part, usesExports));
+    (hasOwnClass(part) && !(Object.isFrozen(part) && isEnumMember(part)) && isConstant(part, usesExports));
   const seen = new Set<object>();
   let holdsResource = false;
   walk(roots, part => {

@@ -1,6 +1,6 @@
 import { isOrdinaryArray } from "../../runtime/values/object-size.ts";
 import { constantOf } from "../automatic/constants.ts";
-import { isOneOfSeveral } from "../automatic/enums.ts";
+import { isEnumMember } from "../automatic/enums.ts";
 import { knownNameOf } from "../automatic/names.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isDirentClass, isOwnBuilder } from "../classes/engine-classes.ts";
@@ -103,8 +103,7 @@ export function isSentByName(value: Callable, { code, automatic }: TypeOptions):
 
 /** Whether a value is a member of an exported enum that can't be copied, so that only its name is written. */
 function isNamedConstant(value: object, { code, automatic }: TypeOptions): boolean {
-  if (constantOf(value)?.key === undefined || value instanceof Error) return false;
-  if (!(Object.isFrozen(value) || isOneOfSeveral(value, automatic.isEnabled))) return false;
+  if (constantOf(value)?.key === undefined || value instanceof Error || !isEnumMember(value)) return false;
   const isClosure = (member: unknown) =>
     typeof member === "function" && (nameOf(member as Callable) ?? automatic.nameOf(member as Callable)) === undefined;
   const isUncopyable = hasPrivateState(constructorOf(value)!) || (!code && Object.values(value).some(isClosure));

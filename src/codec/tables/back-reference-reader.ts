@@ -100,6 +100,11 @@ export abstract class BackReferenceReader extends Input {
     if (this.objects !== null) this.objects[slot] = object;
   }
 
+  /** @internal Returns an object that was just read, and those that were read for it. Null without back references. */
+  objectsFrom(object: object): Set<unknown> | null {
+    return this.objects && new Set(this.objects.slice(this.objects.lastIndexOf(object)));
+  }
+
   /** @internal Lets later back references to an object that was just read yield another. */
   replace(object: object, replacement: object): void {
     const slot = this.objects?.lastIndexOf(object) ?? -1;
