@@ -1086,8 +1086,9 @@ export declare class Store implements Disposable {
    * Stores a value, waiting asynchronously for space (10 seconds by default). You may modify the value and dispose of its
    * refs as soon as the call returns: a put that has to wait copies its buffers first. Blobs and Files in the value
    * are read. It also waits asynchronously for a lock that a stopped process holds, up to `lockTimeout`.
+   * With a name, it first waits for this Store's earlier asynchronous writes to that name.
    *
-   * @throws (rejects) as `put`; AbortedError.
+   * @throws (rejects) as `put`; AbortedError; TimedOutError if earlier writes take longer than `timeout`.
    * @example `const ref = await store.putAsync(rows, { timeout: 1000 });`
    */
   putAsync<T>(value: T, options?: PutOptions & PublishOptions & WaitOptions): Promise<ObjectRef<T>>;
@@ -1105,8 +1106,9 @@ export declare class Store implements Disposable {
    * Like `update`, but `change` may be asynchronous, and all waits are. `timeout` and `signal` apply to the whole
    * call. Without `timeout`, `change` may take any time, and the wait for space is limited to 10 seconds.
    *
-   * Calls for one name wait in a queue and may be stored together, so that readers see only the last result. A read or
-   * an `update` that does not await them may come first.
+   * This Store's asynchronous writes to a name run one at a time, in the order of their calls. A synchronous `change`
+   * that need not wait runs and is stored at the call. Otherwise it runs later, so await the call before you modify or
+   * dispose of anything that it uses.
    *
    * @throws (rejects) as `update`; TimedOutError, AbortedError. The name is then unchanged.
    * @example `await store.updateAsync<number>("visits", async (count = 0) => count + 1, { timeout: 1000 });`
@@ -1138,9 +1140,9 @@ export declare class Store implements Disposable {
   allocateUnsafe<V extends View>(type: ViewConstructor<V>, length: number, options?: PutOptions): Draft<V>;
   allocateUnsafe<const L extends DraftLayout>(layout: L, options?: PutOptions): Draft<ViewsOf<L>>;
   /**
-   * Like `allocate`, but waits asynchronously for space (10 seconds by default).
+   * Like `allocate`, but waits asynchronously as `putAsync` does: for earlier writes to its name, and for space.
    *
-   * @throws (rejects) as `allocate`; AbortedError.
+   * @throws (rejects) as `allocate`; AbortedError, TimedOutError.
    * @example `using draft = await store.allocateAsync(Float32Array, 1000, { name: "frame", timeout: 1000 });`
    */
   allocateAsync<V extends View>(

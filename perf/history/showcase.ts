@@ -172,9 +172,7 @@ function updates(runtime: Runtime): Selection[] {
   return [
     { ...alone!, isInReadme: runtime === "Bun" },
     together!,
-    ...["update", "updateAsync"].flatMap(method =>
-      writers(`The same in a SharedMap, with \`${method}\``, `SharedMap, ${method}`),
-    ),
+    ...writers("The same in a SharedMap, with `update`", "SharedMap, update"),
     ...withRedis(
       runtime,
       row("Change one of a SharedMap's 500,000 records", "everyday:update", "update one of 500,000 records"),

@@ -56,7 +56,7 @@ const NAMES_BY_DIRECTORY: Readonly<Record<string, string>> = {
   "store/refs": "hand-over name name-pins lifetimes names weak-pins",
   "store/shared": "closed-structures format-versions",
   "store/space": "eviction gc-readers spill",
-  "store/update": "update update-processes update-turns",
+  "store/update": "update update-processes update-turns write-order",
   "store/wait": "wait",
   "store/write": "blobs drafts large-messages promise",
   sync: "counter lock model rate-limiter semaphore",

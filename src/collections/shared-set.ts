@@ -3,7 +3,7 @@ import { isCallback, wrongType } from "../base/arguments.ts";
 import { DECODES_LAZILY, REDUCE, VIEW_FIELDS, type ViewFields } from "../codec/classes/serializers.ts";
 import type { EncodeContext } from "../codec/context.ts";
 import type { DecoderOptions } from "../codec/decoder.ts";
-import { RECREATE, REDUCE_FOR_STORE, SHALLOW_COPY } from "../codec/wire/parts.ts";
+import { RECREATE, REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
 import { canonicalOrder, contentsProperty, INSPECT, inspectEntries } from "./inspect.ts";
 import { listJson } from "./json.ts";
 import type { Bound, Key, ScalarKey, TupleHint } from "./keys.ts";
@@ -30,7 +30,7 @@ import {
 import { asyncIterable, type CollectionOptions, changes, isSorted, iterable, type Stream } from "./source.ts";
 import { withoutKeys } from "./versions/derive.ts";
 import { withAdded } from "./versions/pending.ts";
-import { addsOnlyCopies, exportedLayout, stackToShare, storedLayout } from "./versions/stored.ts";
+import { addsOnlyCopies, exportedLayout, storedLayout } from "./versions/stored.ts";
 import { Builder } from "./write/builder.ts";
 
 const CONTENTS = contentsProperty("SharedSet", (set: SharedSet) => [...set].sort(canonicalOrder));
@@ -353,11 +353,6 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
     return old instanceof SharedSet && addsOnlyCopies(this.#entries, old.#entries)
       ? () => new SharedSet(stack)
       : undefined;
-  }
-
-  /** @internal */
-  [SHALLOW_COPY](): SharedSet | undefined {
-    return #entries in this ? new SharedSet(stackToShare(this.#entries)) : undefined;
   }
 
   /** @internal */

@@ -14,7 +14,8 @@ interface Links {
   readonly context: number;
   /** A second buffer, which keeps the bytes valid for as long as this object lives, even if it is detached. */
   owner: ArrayBuffer | undefined;
-  /** Set by `trackHandedOut`. */
+  /** Set by `markRevocable`, like `handedOut`. */
+  isRevocable: boolean;
   handedOut: HandedOut | undefined;
   /** An object that this buffer keeps alive; see `retainWith`. */
   retained: object | undefined;
@@ -43,8 +44,16 @@ class Linked extends (identity as unknown as new (object: object) => object) {
   }
 
   static add(buffer: ArrayBuffer, core?: Symbols, at = 0, context = 0): Links {
-    return new Linked(buffer, { core, at, context, owner: undefined, handedOut: undefined, retained: undefined })
-      .#links;
+    const links = {
+      core,
+      at,
+      context,
+      owner: undefined,
+      isRevocable: false,
+      handedOut: undefined,
+      retained: undefined,
+    };
+    return new Linked(buffer, links).#links;
   }
 
   static of(buffer: ArrayBufferLike): Links | undefined {
@@ -153,7 +162,7 @@ export function handOut({ buffer, byteOffset, byteLength }: ArrayBufferView): Ui
   const view = createView(core, rangeLease[0]!, byteLength, rangeLease[1]!, false);
   const { handedOut } = links!;
   // A collection inside an entry hands out views of this one.
-  if (handedOut !== undefined) trackHandedOut(view);
+  if (handedOut !== undefined) markRevocable(view);
   if (handedOut !== undefined && handedOut.buffers.push(weakRef(view)) >= handedOut.sweepAt) {
     handedOut.buffers = handedOut.buffers.filter(weak => weak.deref() !== undefined);
     handedOut.sweepAt = Math.max(MIN_SWEPT_BUFFERS, 2 * handedOut.buffers.length);
@@ -161,13 +170,19 @@ export function handOut({ buffer, byteOffset, byteLength }: ArrayBufferView): Ui
   return new Uint8Array(view);
 }
 
-/** Makes `withHandedOut` find the views that are handed out of this buffer from now on. Only Bun detaches them. */
-export function trackHandedOut(buffer: ArrayBuffer): void {
-  const links = GUARDS_IO ? Linked.of(buffer) : undefined;
-  if (links !== undefined) links.handedOut ??= { buffers: [], sweepAt: MIN_SWEPT_BUFFERS };
+/** Declares that a lease or `retireAfter` may end this buffer. On Bun, `withHandedOut` then finds its later views. */
+export function markRevocable(buffer: ArrayBuffer): void {
+  const links = Linked.of(buffer);
+  if (links === undefined) return;
+  links.isRevocable = true;
+  if (GUARDS_IO) links.handedOut ??= { buffers: [], sweepAt: MIN_SWEPT_BUFFERS };
 }
 
-/** Adds the views that `handOut` has made of tracked buffers. They retain the object too. */
+export function isRevocableView(value: unknown): boolean {
+  return ArrayBuffer.isView(value) && Linked.of(value.buffer)?.isRevocable === true;
+}
+
+/** Adds the views that `handOut` has made of revocable buffers. They retain the object too. */
 export function withHandedOut(buffers: readonly ArrayBuffer[]): ArrayBuffer[] {
   const all = [...buffers];
   for (const buffer of all)

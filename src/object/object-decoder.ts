@@ -7,7 +7,8 @@ import { type FromStore, withPartValues } from "../codec/wire/parts.ts";
 import { Exchange, u64 } from "../native/layout.ts";
 import type { Segment } from "../native/segment.ts";
 import type { CodecMode, CodecSettings, ExchangeGuard } from "./codec-settings.ts";
-import type { EncodedValue, ValueHome } from "./item.ts";
+import type { EncodedCopy } from "./encoded.ts";
+import type { ValueHome } from "./item.ts";
 import { leasedBuffers, leasedReferences, type Placement, releaseLeases } from "./lease-rows.ts";
 import { isLongMessage, LONG_MESSAGE, LongText } from "./long-text.ts";
 import { MessageDecoder, messageOf } from "./message-codec.ts";
@@ -126,14 +127,14 @@ export class ObjectDecoder {
   }
 
   /** Decodes a copy. The result has its own buffers and refs. */
-  decodeCopy(copy: EncodedValue): unknown {
+  decodeCopy(copy: EncodedCopy): unknown {
     const copies = copy.buffers.map(bytes => bytes.slice());
     const table = this.tableOf(copy).map(ref => (isRef(ref) ? ref[RETAIN_REFERENCE]() : ref));
     return this.#decoder.decode(copy.inband, copies, table);
   }
 
   /** Returns a copy's references, with the values of its parts. */
-  tableOf({ inband, references }: EncodedValue): readonly object[] {
+  tableOf({ inband, references }: EncodedCopy): readonly object[] {
     const parts = envelopeOf(inband)?.parts;
     return withPartValues(references).map((ref, i) =>
       parts?.includes(i) && isRef(ref) ? this.#home.readPart(ref) : ref,

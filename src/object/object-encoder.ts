@@ -124,20 +124,6 @@ export class ObjectEncoder {
     }
   }
 
-  /** Encodes a value into scratch memory for `ObjectCodec.copy`. Its references are not only refs. */
-  encodeForCopy(value: unknown, identity: boolean | undefined): EncodedValue {
-    const encoder = this.#encoderWith(identity);
-    const { data } = this.#segment;
-    encoder.destination = { ...this.#destination, isCopy: true };
-    try {
-      const encoded = encoder.encodeIntoOwn(value, data);
-      const inband = typeof encoded === "number" ? data.subarray(0, encoded) : encoded;
-      return { inband, buffers: encoder.buffers.splice(0), references: encoder.references.splice(0) as ObjectRef[] };
-    } finally {
-      encoder.destination = this.#destination;
-    }
-  }
-
   #encoderWith(identity: boolean | undefined): Encoder {
     this.#encoder.identity = typeof identity === "boolean" ? identity : this.#identity;
     return this.#encoder;

@@ -1,6 +1,7 @@
 // How the refs of an object relate to the values of its parts. `store/read/part-reader.ts` and
 // `store/write/part-writer.ts` read and write the parts.
 
+import { isRevocableView } from "../native/views.ts";
 import type { EncodedValue } from "./item.ts";
 import type { ObjectRef } from "./ref.ts";
 
@@ -29,7 +30,8 @@ export function locationsOf(value: object): readonly ObjectRef[] {
 
 /** Whether ending a lease or `retireAfter` can revoke the value of a part. */
 export function isRevocable(value: object): boolean {
-  return revocable.has(value);
+  // A value that was read as a member of another object has views of that object.
+  return revocable.has(value) || Object.values(value).flat(2).some(isRevocableView);
 }
 
 /** Returns the last object seen with this value, unless the value is revocable. */

@@ -203,6 +203,7 @@ export class StoreInternals implements ValueHome {
     this.segment.close(this.codec.inUse);
     this.resolver.clear();
     this.waits.closed();
+    this.writer.queues.close(() => this.#endedError(true));
     this.#wakeLoop.close();
   }
 

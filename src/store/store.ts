@@ -1,4 +1,5 @@
 import { checkNoExtra, checkOptions, isCallback, showValue, throwPrivateConstructor } from "../base/arguments.ts";
+import { runEagerly } from "../base/async/eager.ts";
 import { type HolderSummary, InvalidArgumentError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
@@ -282,8 +283,9 @@ export class Store implements Disposable {
    * Stores a value, waiting asynchronously for space (10 seconds by default). You may modify the value and dispose of its
    * refs as soon as the call returns: a put that has to wait copies its buffers first. Blobs and Files in the value
    * are read. It also waits asynchronously for a lock that a stopped process holds, up to `lockTimeout`.
+   * With a name, it first waits for this Store's earlier asynchronous writes to that name.
    *
-   * @throws (rejects) as `put`; AbortedError.
+   * @throws (rejects) as `put`; AbortedError; TimedOutError if earlier writes take longer than `timeout`.
    * @example `const ref = await store.putAsync(rows, { timeout: 1000 });`
    */
   putAsync<T>(value: T, options?: PutOptions & PublishOptions & WaitOptions): Promise<ObjectRef<T>>;
@@ -295,8 +297,7 @@ export class Store implements Disposable {
       const site = this.#callSites && callerOf(this.putAsync);
       const names = this.#internals.clusterNamesFor(options);
       const publish = names && publisherOf(this.#internals, names, options!);
-      const put = this.#writer.putAsync(value, own).then(({ ref }) => ref as ObjectRef<T>);
-      const putting = publish === undefined ? put : put.then(publish);
+      const putting = this.#writer.putAsync(value, own, true, publish).then(({ ref }) => ref as ObjectRef<T>);
       return site === undefined ? putting : putting.then(ref => this.#recordSite(ref, site));
     } catch (error) {
       return Promise.reject(error);
@@ -322,8 +323,9 @@ export class Store implements Disposable {
    * Like `update`, but `change` may be asynchronous, and all waits are. `timeout` and `signal` apply to the whole
    * call. Without `timeout`, `change` may take any time, and the wait for space is limited to 10 seconds.
    *
-   * Calls for one name wait in a queue and may be stored together, so that readers see only the last result. A read or
-   * an `update` that does not await them may come first.
+   * This Store's asynchronous writes to a name run one at a time, in the order of their calls. A synchronous `change`
+   * that need not wait runs and is stored at the call. Otherwise it runs later, so await the call before you modify or
+   * dispose of anything that it uses.
    *
    * @throws (rejects) as `update`; TimedOutError, AbortedError. The name is then unchanged.
    * @example `await store.updateAsync<number>("visits", async (count = 0) => count + 1, { timeout: 1000 });`
@@ -377,9 +379,9 @@ export class Store implements Disposable {
   }
 
   /**
-   * Like `allocate`, but waits asynchronously for space (10 seconds by default).
+   * Like `allocate`, but waits asynchronously as `putAsync` does: for earlier writes to its name, and for space.
    *
-   * @throws (rejects) as `allocate`; AbortedError.
+   * @throws (rejects) as `allocate`; AbortedError, TimedOutError.
    * @example `using draft = await store.allocateAsync(Float32Array, 1000, { name: "frame", timeout: 1000 });`
    */
   allocateAsync<V extends View>(
@@ -397,7 +399,8 @@ export class Store implements Disposable {
     const request = parseDraftRequest(type, length, options, ALLOCATE_ASYNC_OPTION_NAMES);
     const own = withSpaceTimeout(request.options, PUT_ASYNC_TIMEOUT_MS);
     checkSignal(own, this.name);
-    const draft = await this.#internals.drafts.allocateWhenFits(request.type, request.length, true, own, () => own);
+    const { drafts } = this.#internals;
+    const draft = await runEagerly(drafts.allocateInOrder(request.type, request.length, own, this.#writer.queues));
     if (site !== undefined) this.#callSites?.record(draft.text, site);
     return draft;
   }

@@ -3,7 +3,7 @@
 /** Default time for which `putAsync` and drafts wait for space. */
 export const PUT_ASYNC_TIMEOUT_MS = 10_000;
 
-/** How long a synchronous update retries if plain puts or its own function change the name even during its turn. */
+/** How long an update without a timeout retries if plain puts or its own function change the name even during its turn. */
 export const UPDATE_RETRY_MS = 3000;
 
 /** The timing of an update's turn; see `update/turn.ts`. */
@@ -14,11 +14,11 @@ export const TURN_MS = {
   wasted: 1,
   /** It also queues after waiting this long. If it queued at once, a busy name's queue would never drain. */
   patience: 50,
-  /** A turn lasts this much longer than three times the usual reading and storing of the name. */
+  /** A turn lasts this much longer than three times the name's usual attempt, up to `slack`. */
   brief: 5,
   /** After a failed attempt, it lasts this much longer than twice the update's longest one. */
   slack: 50,
-  /** Updates of one Store that follow each other closely share a turn for this long. It also limits a batch. */
+  /** Updates of one Store that follow each other closely share a turn for this long. */
   slice: 10,
   /**
    * A slice lasts half as long as the wait for it, up to this limit. Several busy updaters would otherwise lose a fifth

@@ -2,7 +2,7 @@
 import { describe, expect, spyOn, test } from "bun:test";
 import { AbortedError, type Store } from "../../../src/index.ts";
 import { now, useClock } from "../../../src/runtime/time/clock.ts";
-import { PUT_ASYNC_TIMEOUT_MS, TURN_MS, UPDATE_RETRY_MS } from "../../../src/store/timeouts.ts";
+import { TURN_MS, UPDATE_RETRY_MS } from "../../../src/store/timeouts.ts";
 import { SimulatedClock } from "../../support/simulated-clock.ts";
 import { cleanUpAfterEach, freshStore } from "../fresh.ts";
 
@@ -104,12 +104,12 @@ class Script implements Disposable {
   }
 }
 
-const FORMS: [string, (store: Store, change: () => number) => Promise<number>, number][] = [
-  ["update", async (store, change) => store.update("n", change), UPDATE_RETRY_MS],
-  ["updateAsync", (store, change) => store.updateAsync("n", change), PUT_ASYNC_TIMEOUT_MS],
+const FORMS: [string, (store: Store, change: () => number) => Promise<number>][] = [
+  ["update", async (store, change) => store.update("n", change)],
+  ["updateAsync", (store, change) => store.updateAsync("n", change)],
 ];
 
-describe.each(FORMS)("%s", (form, update, limitMs) => {
+describe.each(FORMS)("%s", (form, update) => {
   const pollMs = form === "update" ? TURN_MS.poll.blocking : TURN_MS.poll.async;
 
   test("checks for another update's turn before and after its function, without taking a ticket", async () => {
@@ -177,11 +177,14 @@ describe.each(FORMS)("%s", (form, update, limitMs) => {
     expect(holds).toEqual([...Array(64).fill(0), TURN_MS.slack + 1]);
   });
 
-  test("gets only a brief first turn, however slow earlier functions were", async () => {
+  test.each([
+    [2, 6 + TURN_MS.brief],
+    [500, TURN_MS.slack],
+  ])("after attempts of %d ms, gets a first turn of %d ms", async (attemptMs, holdMs) => {
     using script = new Script();
-    await script.collide(500);
+    await script.collide(attemptMs);
     script.isNext = () => script.polls.length > 1;
-    expect(await holdsOf(script, [])).toEqual([TURN_MS.brief]);
+    expect(await holdsOf(script, [])).toEqual([holdMs]);
   });
 
   test.each([
@@ -227,8 +230,8 @@ describe.each(FORMS)("%s", (form, update, limitMs) => {
   });
 
   test.each([
-    ["its time is up", limitMs / 20, 20],
-    ["it has lost ten attempts in its own turn", limitMs, 11],
+    ["its time is up", UPDATE_RETRY_MS / 20, 20],
+    ["it has lost ten attempts in its own turn", UPDATE_RETRY_MS, 11],
   ])("gives up only when %s", async (_, attemptMs, attempts) => {
     using script = new Script();
     let calls = 0;
@@ -250,9 +253,9 @@ test("a blocked update serves requests to collect garbage, which the turn's hold
 
 test("updateAsync with a timeout keeps trying until then", async () => {
   using script = new Script();
-  const timeoutMs = 3 * PUT_ASYNC_TIMEOUT_MS;
+  const timeoutMs = 3 * UPDATE_RETRY_MS;
   const updating = script.store.updateAsync("n", () => script.loseAfter(timeoutMs / 60), { timeout: timeoutMs });
-  await expect(script.settle(updating)).rejects.toThrow(/kept changing until the timeout/);
+  await expect(script.settle(updating)).rejects.toThrow(/changed during every attempt/);
   expect(script.polls.at(-1)!.atMs).toBe(timeoutMs);
 });
 

@@ -289,10 +289,11 @@ describe("updateAsync", () => {
 
   test("does not let fast updates starve a slow one", async () => {
     const store = freshStore();
+    const other = sameStore(store);
     let isDone = false;
     let count = 0;
     const fast = (async () => {
-      for (; !isDone; count++) await store.updateAsync<number>("n", old => Bun.sleep(0).then(() => increment(old)));
+      for (; !isDone; count++) await other.updateAsync<number>("n", old => Bun.sleep(0).then(() => increment(old)));
     })();
     await store.updateAsync<number>("n", (old = 0) => Bun.sleep(20).then(() => old + 0.5));
     isDone = true;
@@ -316,11 +317,11 @@ describe("updateAsync", () => {
     return { updating, finish };
   }
 
-  test("a function that hangs delays others for a limited time, and never blocks its own thread", async () => {
+  test("a function that hangs delays other Stores for a limited time, and never blocks its own thread", async () => {
     const store = freshStore();
     const { updating, finish } = await hangInTurn(store);
     expect(store.update("n", increment)).toBe(2);
-    expect(await store.updateAsync("n", increment)).toBe(3);
+    expect(await sameStore(store).updateAsync("n", increment)).toBe(3);
     finish(0);
     expect(await updating).toBe(4);
   });

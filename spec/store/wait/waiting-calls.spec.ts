@@ -151,6 +151,17 @@ describe("writes", () => {
     expect([map.size, map.get(1), map.get(4999)]).toEqual([5000, "changed", "record 4999"]);
   });
 
+  test("so it does for the first change of a map in the same store", async () => {
+    const store = freshStore({ capacity: "8MiB" });
+    const lease = store.lease(store.put(SharedMap.from(Array.from({ length: 50_000 }, (_, i) => [i, i] as const))));
+    const filler = store.put(filled(0, store.stats().largest - 50_000));
+    const written = [1, 2].map(value => store.putAsync(lease.value.with([[0, value]])));
+    lease.release();
+    store.free(filler);
+    const maps = await store.get(await Promise.all(written));
+    expect(maps.flatMap(map => [map.get(0), map.get(49_999)])).toEqual([1, 49_999, 2, 49_999]);
+  });
+
   test("a write that fails releases the refs that it held", async () => {
     const store = freshStore({ capacity: "4MiB" });
     const inner = store.put("inner");

@@ -102,8 +102,6 @@ export function withPartValues(references: readonly object[]): readonly object[]
 export interface Destination {
   /** Whether the store carries the arguments and results of tasks. */
   isOfPool?: boolean;
-  /** Whether this thread only decodes the message again, so that immutable data can be passed by reference. */
-  readonly isCopy?: boolean;
   /** Identifies the store on this machine. */
   readonly store: string;
 }
@@ -129,10 +127,6 @@ export const MIN_LEASED_PART_BYTES: number = 1 << 20;
  */
 export const RECREATE: unique symbol = Symbol("recreate");
 
-/** Key of a method of the same values, which returns a copy that shares their memory, or undefined for a Proxy. */
-export const SHALLOW_COPY: unique symbol = Symbol("shallow copy");
-
 export interface Recreatable {
   [RECREATE]?(old: unknown): (() => unknown) | undefined;
-  [SHALLOW_COPY]?(): object | undefined;
 }

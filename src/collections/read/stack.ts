@@ -1,4 +1,3 @@
-import { REFERENCE_MARK } from "../../codec/wire/constants.ts";
 import { noteGarbage } from "../../gc/thread.ts";
 import { hashOf } from "../hash.ts";
 import type { Key } from "../keys.ts";
@@ -38,11 +37,6 @@ export class Stack {
 
   get tables(): readonly Table[] {
     return this.builtTables;
-  }
-
-  /** See `Destination.isCopy`. */
-  get [REFERENCE_MARK](): boolean {
-    return true;
   }
 
   get byteLength(): number {

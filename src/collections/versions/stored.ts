@@ -59,17 +59,10 @@ class Sharing implements MessageState {
   }
 }
 
-/** Returns the tables for a copy. Like a put, it throws if their memory has been released. */
-export function stackToShare({ stack }: Entries): Stack {
-  stack.checkMemory();
-  return stack;
-}
-
 /** Returns what is stored for a collection: the argument from which its constructor rebuilds it. */
 export function storedLayout(entries: Entries, encoder: EncodeContext): object {
-  const { store, isCopy } = encoder.destination!;
+  const { store } = encoder.destination!;
   const { stack, isDerived } = entries;
-  if (isCopy) return stackToShare(entries);
   const { stores } = stack.base;
   const sharing = encoder.stateOf(Sharing);
   const isLarge = stack.byteLength >= MIN_SHARED_BYTES;

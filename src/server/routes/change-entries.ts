@@ -42,8 +42,7 @@ export async function updateName(call: JobCall, change: Change): Promise<ObjectR
     return value;
   };
   try {
-    // No batch, because preconditions and the ETag of the response refer to stored versions.
-    return (await valuesOf(store).updater.updateAsync(name, checked, { pin, signal: call.signal() }, true)).ref;
+    return (await valuesOf(store).updater.updateAsync(name, checked, { pin, signal: call.signal() })).ref;
   } catch (error) {
     // Report a timeout as 503. By default it maps to 404, which is meant for a GET that waited for a missing object.
     throw error instanceof TimedOutError ? new HttpError(503, error.code, error.message) : error;

@@ -12,17 +12,13 @@ const MAX_PAUSE_MS = 0.3;
 export class Contention {
   /** The shorter of the last two attempts, so that one slow function changes nothing. Undefined before the first. */
   usualMs: number | undefined;
-  /** Likewise, for only the reading and storing. */
-  storeMs = 0;
   /** The ticket that the last update has left to the next one, or 0. */
   ticket = 0;
   /** When that ticket must go to the next in line. */
   sliceEnd = 0;
-  wasBatch = false;
   /** When the last update ended. */
   endedAt = Infinity;
   #lastMs = Infinity;
-  #lastStoreMs = 0;
   #pauseMs = 0;
 
   get isCheap(): boolean {
@@ -39,11 +35,9 @@ export class Contention {
     this.#pauseMs += (pauseMs - this.#pauseMs) * PAUSE_WEIGHT;
   }
 
-  noteAttempt(ms: number, storeMs: number): void {
+  noteAttempt(ms: number): void {
     this.usualMs = Math.min(ms, this.#lastMs);
-    this.storeMs = Math.min(storeMs, this.#lastStoreMs);
     this.#lastMs = ms;
-    this.#lastStoreMs = storeMs;
   }
 }
 

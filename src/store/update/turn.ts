@@ -17,6 +17,12 @@ const WATCH = -2;
 /** The number of attempts that must fail during an update's own turn before it may time out. */
 const MAX_LOST_TURNS = 10;
 
+/**
+ * Only an "async" update waits for the turns of its own thread. Those can't end while the thread blocks, and one of them
+ * may be waiting for a "nested" update, which an update's function has started.
+ */
+type TurnKind = "blocking" | "async" | "nested";
+
 export interface TurnDeps {
   readonly segment: Segment;
   readonly refs: Refs;
@@ -29,13 +35,10 @@ export interface TurnDeps {
  * during which the name's other updates wait; cheap ones only after wasting some time. See `plasmid_turn_wait`.
  */
 export class Turn implements Disposable {
-  /** Set if this Store's next update of the name is waiting already. */
-  hasSuccessor = false;
-  /** Whether the turn was inherited from a batch. Its callers then return one by one, and are worth waiting for. */
-  expectsBatch = false;
   readonly #deps: TurnDeps;
   readonly #contentions: Contentions;
   readonly #name: string;
+  readonly #kind: TurnKind;
   /** Undefined until updates of the name have collided. */
   #contention: Contention | undefined;
   /** 0 unless this update is in the core's queue. */
@@ -46,18 +49,18 @@ export class Turn implements Disposable {
   #sliceEnd = 0;
   /** 0 between attempts. */
   #attemptAt = 0;
-  #readMs = 0;
-  /** 0 until the attempt begins to store its result. Like `#readMs`, it is only measured under contention. */
-  #putAt = 0;
+  /** When the first failed attempt began. */
+  #failingSince = Infinity;
   #wastedMs = 0;
   #longestMs = 0;
   #lostTurns = 0;
   #hasClaimed = false;
 
-  constructor(deps: TurnDeps, contentions: Contentions, name: string) {
+  constructor(deps: TurnDeps, contentions: Contentions, name: string, kind: TurnKind) {
     this.#deps = deps;
     this.#contentions = contentions;
     this.#name = name;
+    this.#kind = kind;
     this.#contention = contentions.find(name);
     if (this.#contention !== undefined) this.#inherit(this.#contention);
   }
@@ -69,58 +72,44 @@ export class Turn implements Disposable {
   /** Blocks until an attempt may begin. */
   wait(): void {
     if (this.#hasWastedEnough) this.#enqueue();
-    if (!this.#isNext(0)) this.#block();
-    this.begin();
+    if (!this.mayPut()) this.#block();
+    this.#begin();
   }
 
   /** Like `wait`, but returns a promise if it has to wait. `deadline` is a `now()` time. */
   waitAsync(options: WaitOptions, deadline: number): Promise<void> | undefined {
     if (this.#hasWastedEnough) this.#enqueue();
-    if (!this.#isNext(ASYNC)) return this.#watch(options, deadline);
-    this.begin();
+    if (!this.mayPut()) return this.#watch(options, deadline);
+    this.#begin();
     return undefined;
   }
 
-  /** Begins an attempt without waiting. */
-  begin(): void {
-    this.#attemptAt = now();
-    this.expectsBatch = false;
-    if (this.#ticket === 0 || this.#sliceEnd !== 0) return;
-    const waitedMs = this.#attemptAt - this.#enqueuedAt;
-    this.#sliceEnd = this.#attemptAt + Math.min(Math.max(TURN_MS.slice, waitedMs / 2), TURN_MS.maxSlice);
-  }
-
-  /** Call before the function. */
-  noteRead(): void {
-    if (this.#contention !== undefined) this.#readMs = now() - this.#attemptAt;
-  }
-
   /** Whether the attempt may store its result: false if another update's turn has begun meanwhile. */
-  mayPut(isAsync = false): boolean {
-    const mayPut = this.#isNext(isAsync ? ASYNC : 0);
-    if (mayPut && this.#contention !== undefined) this.#putAt = now();
-    return mayPut;
-  }
-
-  /** Records whether the put has served several updates. */
-  noteBatch(isShared: boolean): void {
-    if (this.#contention !== undefined) this.#contention.wasBatch = isShared;
+  mayPut(minHoldMs = 0): boolean {
+    return this.#isNext(this.#kind === "async" ? ASYNC : 0, minHoldMs);
   }
 
   /** Takes or renews the turn, so that no other update repeats or invalidates long work. False if another is ahead. */
-  claim(isAsync: boolean): boolean {
+  claim(): boolean {
     this.#enqueue();
     this.#hasClaimed = true;
-    return isAsync ? this.#isNext(ASYNC, TURN_MS.merge.async) : this.#isNext(0, TURN_MS.merge.blocking);
+    return this.mayPut(this.#kind === "blocking" ? TURN_MS.merge.blocking : TURN_MS.merge.async);
   }
 
-  /** Records a failed attempt. @throws TimedOutError after both `MAX_LOST_TURNS` and `limitMs` of failed attempts. */
-  lost(limitMs: number): void {
-    const ms = this.#endAttempt(this.#collided(), now());
+  /**
+   * Records a failed attempt.
+   *
+   * @throws TimedOutError at `deadline`, or once attempts have failed for both `MAX_LOST_TURNS` and `limitMs`.
+   */
+  lost(limitMs: number, deadline = Infinity): void {
+    const time = now();
+    this.#failingSince = Math.min(this.#failingSince, this.#attemptAt);
+    const ms = this.#endAttempt(this.#collided(), time);
     this.#sliceEnd = 0;
     this.#wastedMs += ms;
     this.#longestMs = Math.max(this.#longestMs, ms);
-    if (this.#ticket === 0 || ++this.#lostTurns < MAX_LOST_TURNS || this.#wastedMs < limitMs) return;
+    if (this.#ticket !== 0) this.#lostTurns++;
+    if (time < deadline && (this.#lostTurns < MAX_LOST_TURNS || time - this.#failingSince < limitMs)) return;
     throw new TimedOutError(
       "the name changed during every attempt to update it",
       { store: this.#deps.segment.name, object: JSON.stringify(this.#name) },
@@ -128,19 +117,20 @@ export class Turn implements Disposable {
     );
   }
 
-  /** Gives up the turn, or the place in the queue. */
-  leave(): void {
-    const { segment } = this.#deps;
-    if (this.#ticket !== 0) segment.core.plasmid_turn_end(segment.at, this.#ticket);
-    this.#ticket = 0;
-  }
-
   [Symbol.dispose](): void {
+    const { segment } = this.#deps;
     const contention = this.#contention;
     if (contention !== undefined && this.#attemptAt !== 0) this.#finish(contention);
-    if (this.#ticket !== 0) this.leave();
+    if (this.#ticket !== 0) segment.core.plasmid_turn_end(segment.at, this.#ticket);
     // Only now, because the process that was just woken may have run on this core.
     if (contention !== undefined) contention.endedAt = now();
+  }
+
+  #begin(): void {
+    this.#attemptAt = now();
+    if (this.#ticket === 0 || this.#sliceEnd !== 0) return;
+    const waitedMs = this.#attemptAt - this.#enqueuedAt;
+    this.#sliceEnd = this.#attemptAt + Math.min(Math.max(TURN_MS.slice, waitedMs / 2), TURN_MS.maxSlice);
   }
 
   #inherit(contention: Contention): void {
@@ -150,15 +140,13 @@ export class Turn implements Disposable {
     if (contention.ticket === 0) return;
     this.#ticket = contention.ticket;
     this.#sliceEnd = contention.sliceEnd;
-    this.expectsBatch = contention.wasBatch;
     contention.ticket = 0;
-    contention.wasBatch = false;
   }
 
   #finish(contention: Contention): void {
     const time = now();
     this.#endAttempt(contention, time);
-    if (this.#ticket === 0 || time >= this.#sliceEnd || !(this.hasSuccessor || contention.isBackToBack)) return;
+    if (this.#ticket === 0 || time >= this.#sliceEnd || !contention.isBackToBack) return;
     if (this.#longestMs > 0 || this.#hasClaimed) {
       // Shorten the turn, because the next update may never come.
       this.#longestMs = 0;
@@ -170,8 +158,8 @@ export class Turn implements Disposable {
 
   #endAttempt(contention: Contention, time: number): number {
     const ms = time - this.#attemptAt;
-    contention.noteAttempt(ms, this.#readMs + (this.#putAt === 0 ? this.#readMs : time - this.#putAt));
-    this.#attemptAt = this.#putAt = 0;
+    contention.noteAttempt(ms);
+    this.#attemptAt = 0;
     return ms;
   }
 
@@ -206,7 +194,7 @@ export class Turn implements Disposable {
   get #holdMs(): number {
     if (this.#longestMs > 0) return 2 * this.#longestMs + TURN_MS.slack;
     // The first attempt gets time for a large value, but a slow function must not stop everyone else each time.
-    return 3 * (this.#contention?.storeMs ?? 0) + TURN_MS.brief;
+    return Math.min(3 * (this.#contention?.usualMs ?? 0) + TURN_MS.brief, TURN_MS.slack);
   }
 
   #block(): void {
@@ -223,7 +211,7 @@ export class Turn implements Disposable {
   async #watch({ signal }: WaitOptions, deadline: number): Promise<void> {
     const { segment, waits } = this.#deps;
     let isNext = false;
-    const poll = () => (isNext = this.#isNext(WATCH));
+    const poll = () => (isNext = (this.#kind === "nested" && this.mayPut()) || this.#isNext(WATCH));
     for (const enqueueAt = this.#enqueueTime(); !isNext;) {
       const time = now();
       if (time >= deadline)
@@ -231,6 +219,6 @@ export class Turn implements Disposable {
       if (time >= enqueueAt) this.#enqueue();
       await waits.until(poll, { signal, timeout: TURN_MS.poll.async });
     }
-    this.begin();
+    this.#begin();
   }
 }

@@ -1,30 +1,22 @@
 import { checkOptions } from "../../base/arguments.ts";
-import { isThenable } from "../../base/async/race.ts";
-import { PlasmidError, TimedOutError } from "../../base/errors.ts";
+import { awaited, type Eager, runEagerly } from "../../base/async/eager.ts";
+import { PlasmidError } from "../../base/errors.ts";
 import { RECREATE, type Recreatable } from "../../codec/wire/parts.ts";
 import { isConflict } from "../../native/failure.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
-import type { ObjectCodec } from "../../object/object-codec.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
 import { nextTurn, now } from "../../runtime/time/clock.ts";
+import type { PutOptions } from "../options.ts";
 import type { PendingReads } from "../read/pending-reads.ts";
 import { ReadMode } from "../read/read-mode.ts";
 import type { Resolver, Version } from "../read/resolver.ts";
 import { PUT_ASYNC_TIMEOUT_MS, UPDATE_RETRY_MS } from "../timeouts.ts";
-import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-options.ts";
+import { checkSignal, timeoutOf, type WaitOptions } from "../wait/wait-options.ts";
 import { CONDITION, type PutCondition, updateOf } from "../write/put-condition.ts";
-import type { Writer } from "../write/writer.ts";
-import { Batch, putOptionsFor } from "./batch.ts";
+import type { QueuedWrite } from "../write/write-queues.ts";
+import type { MeasuredObject, Writer } from "../write/writer.ts";
 import { Contentions } from "./contention.ts";
-import {
-  type Begun,
-  type Change,
-  LocalQueues,
-  type NamedPutOptions,
-  type Request,
-  type Updated,
-} from "./local-queue.ts";
 import { Turn, type TurnDeps } from "./turn.ts";
 import {
   checkDefined,
@@ -40,16 +32,20 @@ const OPTIONS = "{ pin: false }";
 /** Thrown to abort a put when another update is ahead, and would repeat its merge or has already invalidated it. */
 const OVERTAKEN = Symbol("overtaken");
 
-/** The put of a batch has failed, so its leader must store its own result. */
-const SPLIT = Symbol("split");
-
 interface Deps extends TurnDeps {
-  readonly codec: ObjectCodec;
   readonly resolver: Resolver;
   readonly pendingReads: PendingReads;
   readonly writer: Writer;
 }
 
+/** The outcome of an update. `ref` doesn't retain the new version. */
+export interface Updated {
+  readonly value: unknown;
+  readonly ref: ObjectRef;
+}
+
+type Change = (old: never) => unknown;
+type NamedPutOptions = PutOptions & { name: string; replace: true };
 /** Makes the compiler report an option of `put` that updates don't pass on. */
 type AllPutOptions = Record<keyof NamedPutOptions, unknown>;
 type ReadBackMode = typeof ReadMode.BLOCKING | typeof ReadMode.IN_MEMORY;
@@ -58,7 +54,6 @@ type ReadBackMode = typeof ReadMode.BLOCKING | typeof ReadMode.IN_MEMORY;
 export class Updater {
   readonly #deps: Deps;
   readonly #contentions: Contentions;
-  readonly #queues: LocalQueues;
   readonly #store: string;
   /** The collection that the last update stored. Weak, because it holds its parts. */
   #last: Weak<{ name: string; ref: ObjectRef; recreate: () => unknown }> | undefined;
@@ -66,13 +61,12 @@ export class Updater {
   constructor(deps: Deps) {
     this.#deps = deps;
     this.#contentions = new Contentions(deps.segment);
-    this.#queues = new LocalQueues(deps.segment.name);
     this.#store = deps.segment.name;
   }
 
-  /** Returns the turn for one update of the name. The caller must dispose of it. */
+  /** Returns the turn for one synchronous update of the name. The caller must dispose of it. */
   turnFor(name: string): Turn {
-    return new Turn(this.#deps, this.#contentions, name);
+    return new Turn(this.#deps, this.#contentions, name, "blocking");
   }
 
   update(name: string, change: Change, options: UpdateOptions | undefined): Updated {
@@ -90,7 +84,6 @@ export class Updater {
   // A separate method, so that an update that waits for its turn does not retain the version of its failed attempt.
   #attempt(change: Change, options: NamedPutOptions, turn: Turn): Updated | undefined {
     const old = this.#current(options.name, ReadMode.BLOCKING);
-    turn.noteRead();
     const value = checkResult(change(old.value as never), this.#store, "use updateAsync");
     checkDefined(value, options.name, this.#store);
     return turn.mayPut() ? this.put(value, old, options, turn) : undefined;
@@ -100,7 +93,7 @@ export class Updater {
   put(value: unknown, old: Version, options: NamedPutOptions, turn: Turn): Updated | undefined {
     let ref: BareRef;
     try {
-      ref = this.#deps.writer.putIf(value, options, this.#conditionOf(old, turn, false));
+      ref = this.#deps.writer.putIf(value, options, this.#conditionOf(old, turn));
     } catch (error) {
       if (error === OVERTAKEN || isConflict(error)) return undefined;
       throw error;
@@ -109,94 +102,64 @@ export class Updater {
     return { value: this.#stored(options.name, ref, value, old, ReadMode.BLOCKING), ref };
   }
 
-  /** With `isAlone`, the function gets a stored version, and `ref` identifies exactly its result. */
-  async updateAsync(
-    name: string,
-    change: Change,
-    given: (UpdateOptions & WaitOptions) | undefined,
-    isAlone = false,
-  ): Promise<Updated> {
+  updateAsync(name: string, change: Change, options: (UpdateOptions & WaitOptions) | undefined): Promise<Updated> {
+    return runEagerly(this.#updateInOrder(name, change, options));
+  }
+
+  *#updateInOrder(name: string, change: Change, given: (UpdateOptions & WaitOptions) | undefined): Eager<Updated> {
     checkUpdate(change, this.#store);
     checkOptions(given, OPTIONS, UPDATE_ASYNC_OPTION_NAMES);
+    const { writer } = this.#deps;
     const options = { name, replace: true, pin: given?.pin, identity: given?.identity, signal: given?.signal } as const;
     const deadline = now() + timeoutOf(given);
-    const request: Request = { change, options, deadline, spaceMs: PUT_ASYNC_TIMEOUT_MS, isAlone };
-    const queues = this.#queues;
-    let turn: Turn | undefined;
-    try {
-      for (let isFirst = true; ; isFirst = false) {
+    checkSignal(options, this.#store);
+    let updated: (Updated & MeasuredObject) | undefined;
+    {
+      using place = writer.queues.enter(name);
+      if (place.isWaiting) yield* place.wait(options, deadline);
+      using turn = new Turn(this.#deps, this.#contentions, name, place.isNested ? "nested" : "async");
+      for (;;) {
+        const waiting = turn.waitAsync(options, deadline);
+        if (waiting !== undefined) yield waiting;
+        updated = yield* this.#attemptAsync(change, options, deadline, place, turn);
+        if (updated !== undefined) break;
+        turn.lost(deadline === Infinity ? UPDATE_RETRY_MS : Infinity, deadline);
+        // Attempts that keep failing without a wait must not keep the event loop from running.
+        if (turn.hasTicket) yield nextTurn();
         checkSignal(options, this.#store);
-        // An update with a ticket skips the local queue: those updates are behind it in the core, and would wait for it.
-        const entering = isFirst || !(turn!.hasTicket || queues.isLeader(request)) ? queues.enter(request) : undefined;
-        let answer = entering && (await entering);
-        if (answer !== undefined && "updated" in answer) return answer.updated;
-        if (answer !== undefined && "error" in answer) throw answer.error;
-        if (entering !== undefined) checkSignal(options, this.#store);
-        turn ??= this.turnFor(name);
-        if (turn.expectsBatch && !request.isAlone && answer === undefined && !queues.followerOf(request))
-          await nextTurn();
-        const waiting = answer === undefined ? turn.waitAsync(options, deadline) : turn.begin();
-        if (waiting !== undefined) await waiting;
-        queues.setAttempting(request, true);
-        const updated = await this.#attemptAsync(request, turn, answer);
-        if (updated !== undefined) {
-          if (queues.followerOf(request) !== undefined) turn.hasSuccessor = true;
-          return updated;
-        }
-        answer = undefined;
-        queues.setAttempting(request, false);
-        if (!queues.isLeader(request)) {
-          // It is slow, so it needs a long turn of its own. It waits for that here, because the core's queue is short.
-          request.isAlone = true;
-          if (isFirst) turn.leave();
-        }
-        await this.#lost(turn, deadline);
       }
-    } finally {
-      turn?.[Symbol.dispose]();
-      queues.leave(request);
     }
+    const pacing = writer.pace(updated.bytes);
+    if (pacing !== undefined) yield pacing;
+    return updated;
   }
 
-  // A separate method, for the same reason as `#attempt`.
-  async #attemptAsync(request: Request, turn: Turn, begun: Begun | undefined): Promise<Updated | undefined> {
-    const { options, deadline } = request;
+  // A separate method, for the same reason as `#attempt`. Returns undefined if the name has changed.
+  *#attemptAsync(
+    change: Change,
+    options: NamedPutOptions & WaitOptions,
+    deadline: number,
+    place: QueuedWrite,
+    turn: Turn,
+  ): Eager<(Updated & MeasuredObject) | undefined> {
     const { name } = options;
-    if (begun !== undefined && begun.old === undefined) {
-      await within(Promise.allSettled([begun.result]), "the update", options, deadline, this.#store);
-      return undefined;
-    }
-    let old: Version | undefined = begun?.old ?? this.#current(name, ReadMode.NON_BLOCKING);
-    if (old.spilled) old = await this.#restored(name, old, options, deadline);
+    const found = this.#current(name, ReadMode.NON_BLOCKING);
+    const old = found.spilled ? yield* awaited(this.#restored(name, found, options, deadline)) : found;
     if (old === undefined) return undefined;
-    turn.noteRead();
-    let value = begun?.result ?? request.change(old.value as never);
-    if (isThenable(value)) value = await within(Promise.resolve(value), "the update", options, deadline, this.#store);
+    const value = yield* place.callFunction(() => change(old.value as never), options, deadline);
     checkDefined(value, name, this.#store);
-    if (!turn.mayPut(true)) return undefined;
-    if (!request.isAlone && this.#queues.followerOf(request) !== undefined) {
-      const updated = await this.#putBatch(new Batch(this.#queues, request, value), old, turn);
-      if (updated !== SPLIT) return updated;
-    }
-    return await this.#putAsync(value, old, turn, putOptionsFor(request));
-  }
-
-  async #putBatch(batch: Batch, old: Version, turn: Turn): Promise<Updated | undefined | typeof SPLIT> {
-    const begin = now();
-    let updated: Updated | undefined;
+    if (!turn.mayPut()) return undefined;
+    const condition = this.#conditionOf(old, turn);
+    const timeout = deadline === Infinity ? PUT_ASYNC_TIMEOUT_MS : Math.max(0, deadline - now());
+    let stored: MeasuredObject;
     try {
-      await batch.fill(turn, this.#deps.codec, this.#store);
-      if (turn.mayPut(true)) updated = await this.#putAsync(batch.value, old, turn, batch.putOptions());
+      stored = yield* this.#deps.writer.putEagerly(value, { ...options, timeout, [CONDITION]: () => condition }, true);
     } catch (error) {
-      if (!batch.isShared) throw error;
-      batch.split(now() - begin);
-      return SPLIT;
-    } finally {
-      if (updated === undefined) batch.lost();
+      if (error === OVERTAKEN || isConflict(error)) return undefined;
+      throw error;
     }
-    if (updated === undefined) return undefined;
-    turn.noteBatch(batch.isShared);
-    return batch.stored(updated);
+    const { ref, bytes } = stored;
+    return { value: this.#stored(name, ref, value, old, ReadMode.IN_MEMORY), ref, bytes };
   }
 
   #remember(name: string, ref: ObjectRef, value: unknown, old: Version): boolean {
@@ -222,37 +185,11 @@ export class Updater {
     return isCurrent ? { ref: last.ref, value: last.recreate() } : undefined;
   }
 
-  // Returns undefined if the name has changed.
-  async #putAsync(
-    value: unknown,
-    old: Version,
-    turn: Turn,
-    options: NamedPutOptions & WaitOptions,
-  ): Promise<Updated | undefined> {
-    const condition = this.#conditionOf(old, turn, true);
-    let ref: ObjectRef;
-    try {
-      ({ ref } = await this.#deps.writer.putAsync(value, { ...options, [CONDITION]: () => condition }));
-    } catch (error) {
-      if (error === OVERTAKEN || isConflict(error)) return undefined;
-      throw error;
-    }
-    return { value: this.#stored(options.name, ref, value, old, ReadMode.IN_MEMORY), ref };
-  }
-
-  #conditionOf({ ref }: Version, turn: Turn, isAsync: boolean): PutCondition {
+  #conditionOf({ ref }: Version, turn: Turn): PutCondition {
     const onLongWork = () => {
-      if ((ref !== undefined && this.#deps.segment.byRef.isBound(ref) === 0) || !turn.claim(isAsync)) throw OVERTAKEN;
+      if ((ref !== undefined && this.#deps.segment.byRef.isBound(ref) === 0) || !turn.claim()) throw OVERTAKEN;
     };
     return { ...updateOf(ref), onLongWork };
-  }
-
-  async #lost(turn: Turn, deadline: number): Promise<void> {
-    if (now() >= deadline)
-      throw new TimedOutError("the name kept changing until the timeout had passed", { store: this.#store });
-    turn.lost(deadline === Infinity ? PUT_ASYNC_TIMEOUT_MS : Infinity);
-    // Attempts that never wait must not keep the event loop from running.
-    await nextTurn();
   }
 
   // Reads a spilled version without blocking. Returns undefined if it is gone and no longer bound to the name.

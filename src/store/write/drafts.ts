@@ -1,4 +1,5 @@
 import { showValue } from "../../base/arguments.ts";
+import { type Eager, runEagerly } from "../../base/async/eager.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
@@ -10,13 +11,15 @@ import type { ObjectCodec } from "../../object/object-codec.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
 import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
 import type { Pointer } from "../../runtime/core/ffi.ts";
+import { now } from "../../runtime/time/clock.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
 import type { SpaceReclaimer } from "../space/space-reclaimer.ts";
 import { PUT_ASYNC_TIMEOUT_MS } from "../timeouts.ts";
-import type { WaitOptions } from "../wait/wait-options.ts";
+import { RENEWS, type SpaceOptions, timeoutOf, type WaitOptions } from "../wait/wait-options.ts";
 import { Draft, type DraftHome, type View, type ViewFactory, type Views } from "./draft.ts";
 import { flagsOf, nameOf } from "./put-options.ts";
+import type { WriteQueues } from "./write-queues.ts";
 
 /** Maximum length of an ArrayBuffer. */
 export const MAX_VIEW_BYTES = 2 ** 32;
@@ -78,14 +81,31 @@ export class Drafts implements DraftHome {
     return this.#draft(new Draft(this, token, item.ref, type, buffer));
   }
 
+  /** Implements `Store.allocateAsync`. A named draft waits for the earlier writes to its name. */
+  *allocateInOrder<V extends View | Views>(
+    type: ViewFactory<V>,
+    length: number,
+    options: PutOptions & SpaceOptions,
+    queues: WriteQueues,
+  ): Eager<Draft<V>> {
+    using place = options.name === undefined ? undefined : queues.enter(options.name);
+    let wait = options;
+    if (place?.isWaiting) {
+      const deadline = options[RENEWS] ? Infinity : now() + timeoutOf(options);
+      yield* place.wait(options, deadline);
+      if (!options[RENEWS]) wait = { ...options, timeout: Math.max(0, deadline - now()) };
+    }
+    return yield* this.#allocateWhenFits(type, length, true, options, () => wait);
+  }
+
   /** Like `allocate`, but waits asynchronously for space. If the store is full, `wait` supplies the wait options. */
-  async allocateWhenFits<V extends View | Views>(
+  *#allocateWhenFits<V extends View | Views>(
     type: ViewFactory<V>,
     length: number,
     zero: boolean,
     options: PutOptions,
     wait: () => WaitOptions,
-  ): Promise<Draft<V>> {
+  ): Eager<Draft<V>> {
     const bytes = this.#viewBytes(type, length);
     if (bytes === 0 || this.#codec.busy) return this.allocate(type, length, zero, options);
     const flags = draftFlags(zero, options);
@@ -99,7 +119,7 @@ export class Drafts implements DraftHome {
       return token;
     };
     this.#reclaimer.reuse.collect(bytes);
-    if (isOutOfSpace(attempt())) await this.#reclaimer.reclaimAsync(attempt, bytes, wait());
+    if (isOutOfSpace(attempt())) yield this.#reclaimer.reclaimAsync(attempt, bytes, wait());
     // If no draft was created, the failure was not a lack of space. `allocate` handles or throws it.
     return draft ?? this.allocate(type, length, zero, options);
   }
@@ -111,7 +131,7 @@ export class Drafts implements DraftHome {
     wait: () => WaitOptions = () => ({}),
   ): Promise<Draft<Uint8Array<ArrayBuffer>>> {
     const withTimeout = () => ({ timeout: PUT_ASYNC_TIMEOUT_MS, ...wait() });
-    return this.allocateWhenFits(Uint8Array, length, false, options, withTimeout);
+    return runEagerly(this.#allocateWhenFits(Uint8Array, length, false, options, withTimeout));
   }
 
   /** Allocates a draft with one view over all of the message's buffers, each 64-byte aligned (1 byte to 4 GiB). */

@@ -1,3 +1,4 @@
+import { awaited, type Eager, runEagerly } from "../../base/async/eager.ts";
 import { TableFullError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import { isFull, isOutOfSpace, lacksRoom } from "../../native/failure.ts";
@@ -62,6 +63,18 @@ export class ObjectWriter {
     return retained;
   }
 
+  /** Makes an object independent of scratch memory and of the caller, until the result is disposed of. */
+  preserve(object: EncodedObject, { keepsBuffers, keepsParts }: AsyncPut): Disposable | undefined {
+    object.inband = object.inband.slice();
+    if (keepsBuffers) return undefined;
+    object.buffers = object.buffers.map(privateCopy);
+    // `own` would block on a stuck lock.
+    if (this.#deps.lock.error !== undefined && object.parts === undefined) return holdRefs(object.references);
+    const retained = new DisposableStack();
+    for (const ref of this.own(object, keepsParts)) retained.use(ref);
+    return retained;
+  }
+
   /** Stores the objects after their parts. The caller owns the tokens in the result. `name` is for error messages. */
   write(objects: readonly EncodedObject[], name?: string, condition?: PutCondition): Items {
     const { segment, reclaimer, gc } = this.#deps;
@@ -122,7 +135,7 @@ export class ObjectWriter {
     if (blocks) return this.#writeOrOverflow(object);
     const write = () =>
       this.tryWrite(object) ??
-      this.#retryAsync(object, { options, deadline: now() + timeoutOf(options), keepsBuffers: false });
+      runEagerly(this.#retryAsync(object, { options, deadline: now() + timeoutOf(options), keepsBuffers: false }));
     return object.parts === undefined ? write() : this.parts.writeThen(object, options, write);
   }
 
@@ -172,7 +185,7 @@ export class ObjectWriter {
   }
 
   /** Like `write`, but waits on the event loop. */
-  async writeAsync(object: EncodedObject, put: AsyncPut): Promise<MeasuredObject> {
+  *writeAsync(object: EncodedObject, put: AsyncPut): Eager<MeasuredObject> {
     const { segment, reclaimer } = this.#deps;
     const bytes = versionBytes(object);
     try {
@@ -181,22 +194,22 @@ export class ObjectWriter {
           this.parts.tryUpdate(object, put.options.name, put.options[CONDITION]?.()),
         );
         if (updated !== undefined) return { ref: updated, bytes: 0 };
-        await this.parts.writeAsync(object, put);
+        yield* this.parts.writeAsync(object, put);
       }
       // Optional parts may have taken the space that the object needs, so don't wait long before dropping them.
       const limited = object.fallback && { ...put, deadline: Math.min(put.deadline, now() + FULL_TIMEOUT_MS.usual) };
       withBriefLockWaits(() => reclaimer.reuse.collect(payloadBytes(object)));
-      return { ref: await this.#retryAsync(object, limited ?? put), bytes: payloadBytes(object) };
+      return { ref: yield* this.#retryAsync(object, limited ?? put), bytes: payloadBytes(object) };
     } catch (error) {
       if (!lacksRoom(error) || !object.fallback) throw withMergeAdvice(error, segment, bytes);
     } finally {
       releaseParts(object);
     }
-    return await this.writeAsync(object.fallback, put);
+    return yield* this.writeAsync(object.fallback, put);
   }
 
   // Tries to store an object at once, and then whenever the lock or space becomes free. Its parts must be stored.
-  async #retryAsync(object: EncodedObject, { options, deadline, keepsBuffers }: AsyncPut): Promise<ObjectRef> {
+  *#retryAsync(object: EncodedObject, { options, deadline, keepsBuffers }: AsyncPut): Eager<ObjectRef> {
     const { segment, refs, reclaimer, lock } = this.#deps;
     let items!: Items;
     const attempt = (onDisk = false) => {
@@ -214,14 +227,14 @@ export class ObjectWriter {
     }
     // `own` would need the lock.
     using _held = awaitsLock ? holdRefs(object.references) : undefined;
-    if (awaitsLock) code = await this.#awaitLock(attempt, options, deadline);
+    if (awaitsLock) code = yield* awaited(this.#awaitLock(attempt, options, deadline));
     if (isOutOfSpace(code)) {
       // While an update waits, other puts must not take the space of the version that it is based on.
       using _ = withNormalLockWaits(() => holdPrevious(refs, options[CONDITION]?.()));
       using retained = new DisposableStack();
       if (!keepsBuffers) for (const ref of withNormalLockWaits(() => this.own(object))) retained.use(ref);
       const timeout = Math.max(0, deadline - now());
-      code = await reclaimer.reclaimAsync(attempt, payloadBytes(object), { ...options, timeout });
+      code = yield* awaited(reclaimer.reclaimAsync(attempt, payloadBytes(object), { ...options, timeout }));
     }
     if (code < 0) throw putFailure(segment, code, options.name);
     return this.refOf(items);

@@ -1,3 +1,4 @@
+import { type Eager, runEagerly } from "../../base/async/eager.ts";
 import { TIME_SLICE_MS } from "../../base/async/steps.ts";
 import { TimeSlice } from "../../base/async/time-slice.ts";
 import { Encoder } from "../../codec/index.ts";
@@ -27,20 +28,22 @@ import { statsOf } from "../admin/stats.ts";
 import { FULL_TIMEOUT_MS } from "../timeouts.ts";
 import { checkSignal, OVERFLOWS, type SpaceOptions, timeoutOf } from "../wait/wait-options.ts";
 import type { WriteDeps } from "./deps.ts";
-import { warnPostponed } from "./merge-advice.ts";
+import { versionBytes, warnPostponed } from "./merge-advice.ts";
 import { CONDITION, holdPrevious, type PutCondition, putFailure, putItems } from "./put-condition.ts";
 import type { AsyncPut } from "./put-options.ts";
 
 const HOME = new Uint32Array(Home.size / 4);
 /** From this size on, an update takes the usual path, which first lets readers release old versions. */
 const FAST_UPDATE_BYTES = 2 ** 20;
+/** A smaller value is never written in time slices, so that it is stored at the call however slow the machine is. */
+const MIN_SLICED_BYTES = 2 ** 20;
 
 /** Stores each part as an object. These are methods of `ObjectWriter`, which creates the `PartWriter`. */
 interface ObjectSink {
   own(value: EncodedValue, keepsParts?: boolean): ObjectRef[];
   write(objects: readonly EncodedObject[]): Items;
   tryWrite(object: EncodedObject): ObjectRef | undefined;
-  writeAsync(object: EncodedObject, put: AsyncPut): Promise<{ readonly ref: ObjectRef }>;
+  writeAsync(object: EncodedObject, put: AsyncPut): Eager<{ readonly ref: ObjectRef }>;
   refOf(items: Items): ObjectRef;
 }
 
@@ -69,7 +72,8 @@ export class PartWriter {
   }
 
   /** Like `write`, but works in time slices and waits on the event loop. */
-  async writeAsync(object: EncodedObject, put: AsyncPut): Promise<void> {
+  *writeAsync(object: EncodedObject, put: AsyncPut): Eager<void> {
+    const sliceMs = versionBytes(object) < MIN_SLICED_BYTES ? Infinity : TIME_SLICE_MS;
     if (!put.keepsBuffers) {
       object.buffers = object.buffers.map(privateCopy);
       object.parts = [...object.parts!, ...this.#objects.own(object, put.keepsParts)];
@@ -82,12 +86,12 @@ export class PartWriter {
       checkSignal(put.options, this.#deps.segment.name);
       condition?.onLongWork?.();
     };
-    const slice = new TimeSlice(TIME_SLICE_MS);
+    const slice = new TimeSlice(sliceMs);
     const steps = this.#steps(object, condition);
     for (let step = steps.next(); !step.done;) {
       const request = step.value as Request | undefined;
-      if (request === undefined && slice.isOver()) await slice.yield();
-      step = steps.next(request === undefined ? onLongWork() : await this.#storeAsync(request, partPut, onLongWork));
+      if (request === undefined && slice.isOver()) yield slice.yield();
+      step = steps.next(request === undefined ? onLongWork() : yield* this.#storeAsync(request, partPut, onLongWork));
     }
   }
 
@@ -116,7 +120,9 @@ export class PartWriter {
     try {
       result = this.writeWith(object, ({ part }) => this.#objects.tryWrite(part) ?? null)
         ? put()
-        : this.writeAsync(object, { options, deadline: now() + timeoutOf(options), keepsBuffers: false }).then(put);
+        : runEagerly(
+            this.writeAsync(object, { options, deadline: now() + timeoutOf(options), keepsBuffers: false }),
+          ).then(put);
       return result instanceof Promise ? result.finally(() => releaseParts(object)) : result;
     } finally {
       if (!(result instanceof Promise)) releaseParts(object);
@@ -187,13 +193,13 @@ export class PartWriter {
   }
 
   // A brief wait is extended for as long as other processes are expected to release old versions.
-  async #storeAsync({ part, wait }: Request, put: AsyncPut, onLongWork: () => void): Promise<ObjectRef | undefined> {
+  *#storeAsync({ part, wait }: Request, put: AsyncPut, onLongWork: () => void): Eager<ObjectRef | undefined> {
     if (wait === "none") return this.#store({ part, wait });
-    if (wait === "full") return (await this.#objects.writeAsync(part, put)).ref;
+    if (wait === "full") return (yield* this.#objects.writeAsync(part, put)).ref;
     for (const limit = Math.min(put.deadline, now() + FULL_TIMEOUT_MS.collecting); ;) {
       try {
         const deadline = Math.min(limit, now() + FULL_TIMEOUT_MS.usual);
-        return (await this.#objects.writeAsync(part, { ...put, deadline })).ref;
+        return (yield* this.#objects.writeAsync(part, { ...put, deadline })).ref;
       } catch (error) {
         if (!lacksRoom(error)) throw error;
         const isLast = now() >= limit;

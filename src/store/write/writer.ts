@@ -1,4 +1,5 @@
 import { showValue } from "../../base/arguments.ts";
+import { awaited, type Eager, runEagerly } from "../../base/async/eager.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { Blobs } from "../../codec/blobs.ts";
 import { withPath } from "../../codec/wire/errors.ts";
@@ -17,10 +18,12 @@ import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
 import type { DroppedRefs } from "../space/dropped-refs.ts";
 import type { SpaceReclaimer } from "../space/space-reclaimer.ts";
-import { checkSignal, KEEPS_BUFFERS, type SpaceOptions, timeoutOf, within } from "../wait/wait-options.ts";
+import { checkSignal, KEEPS_BUFFERS, RENEWS, type SpaceOptions, timeoutOf, within } from "../wait/wait-options.ts";
 import { type MeasuredObject, type ObjectWriter, objectOf } from "./object-writer.ts";
+import type { Publisher } from "./publisher.ts";
 import type { PutCondition } from "./put-condition.ts";
 import { type AsyncPut, nameOf, type PutSettings, settingsOf, UNNAMED } from "./put-options.ts";
+import { type QueuedWrite, WriteQueues } from "./write-queues.ts";
 
 export type { MeasuredObject };
 
@@ -53,7 +56,8 @@ interface AwaitedBlobs {
  * | In a full store | Here | In `ObjectWriter` | For the message in the exchange buffer |
  * | --- | --- | --- | --- |
  * | blocks | `put`, `putIf`, `putMany` | `write` | `writeSmall` |
- * | waits, and always returns a promise | `putAsync` | `writeAsync` | |
+ * | waits, and always returns a promise | `putAsync` | | |
+ * | waits, and only then yields | `putEagerly` | `writeAsync` | |
  * | waits, and only then returns a promise | `putWhenFits` | `writeWhenFits` | |
  * | gives up | `tryPut` | `tryWrite` | `tryWriteSmall` |
  *
@@ -61,6 +65,7 @@ interface AwaitedBlobs {
  * goes through `reentrant`, which saves and restores the exchange buffer.
  */
 export class Writer {
+  readonly queues: WriteQueues;
   readonly #segment: Segment;
   readonly #codec: ObjectCodec;
   readonly #core: Segment["core"];
@@ -72,6 +77,7 @@ export class Writer {
   readonly #memory = new MessageMemory();
 
   constructor(segment: Segment, codec: ObjectCodec, refs: Refs, reclaimer: SpaceReclaimer, objects: ObjectWriter) {
+    this.queues = new WriteQueues(segment.name);
     this.#segment = segment;
     this.#core = segment.core;
     this.#at = segment.at;
@@ -170,19 +176,58 @@ export class Writer {
    * Stores the value as it is now, with the contents of its Blobs. `isOwn` is false for a value that the library passes
    * on, such as one that a task yields: the leases of its collections may end, and its ref is not the application's.
    */
-  async putAsync(value: unknown, options: AsyncPut["options"], isOwn = true): Promise<MeasuredObject> {
+  putAsync(value: unknown, options: AsyncPut["options"], isOwn = true, publish?: Publisher): Promise<MeasuredObject> {
+    return runEagerly(this.#putInOrder(value, options, isOwn, publish));
+  }
+
+  *#putInOrder(
+    value: unknown,
+    options: AsyncPut["options"],
+    isOwn: boolean,
+    publish?: Publisher,
+  ): Eager<MeasuredObject> {
+    const place = options.name === undefined ? undefined : this.queues.enter(options.name);
+    let stored: MeasuredObject;
+    try {
+      stored = yield* this.putEagerly(value, options, isOwn, place, publish);
+    } finally {
+      place?.[Symbol.dispose]();
+    }
+    const pacing = isOwn ? this.pace(stored.bytes) : undefined;
+    if (pacing !== undefined) yield pacing;
+    return stored;
+  }
+
+  /** The put of `putAsync`. With a `place`, it waits for the earlier writes to the name after it has encoded the value. */
+  *putEagerly(
+    value: unknown,
+    options: AsyncPut["options"],
+    isOwn: boolean,
+    place?: QueuedWrite,
+    publish?: Publisher,
+  ): Eager<MeasuredObject> {
     const keepsBuffers = options[KEEPS_BUFFERS] === true;
-    const put: AsyncPut = { options, deadline: now() + timeoutOf(options), keepsBuffers, keepsParts: isOwn };
+    let put: AsyncPut = { options, deadline: now() + timeoutOf(options), keepsBuffers, keepsParts: isOwn };
     checkSignal(options, this.#segment.name);
     const encoding = this.#encodeWithBlobs(value, put);
-    // Without Blobs, the encoding is in scratch memory that the next call reuses, so write it before any await.
-    using _ = "reading" in encoding ? holdRefs(encoding.references) : undefined;
-    const object = "reading" in encoding ? await encoding.reading : encoding;
-    const stored = await this.#objects.writeAsync(object, put);
-    if (!isOwn) return stored;
-    this.#reclaimer.reuse.created(object.flags, stored.bytes);
-    if (stored.bytes >= MIN_AWAITED_BYTES) await this.#reclaimer.reuse.wait(stored.bytes);
+    // Without Blobs, the encoding is in scratch memory that the next call reuses, so write or copy it before any wait.
+    using _held = "reading" in encoding ? holdRefs(encoding.references) : undefined;
+    const object = "reading" in encoding ? yield* awaited(encoding.reading) : encoding;
+    using _preserved = place?.isWaiting ? this.#objects.preserve(object, put) : undefined;
+    if (place?.isWaiting) {
+      // The default timeout is for space, and starts after the earlier writes.
+      yield* place.wait(options, options[RENEWS] ? Infinity : put.deadline);
+      put = { ...put, keepsBuffers: true, deadline: options[RENEWS] ? now() + timeoutOf(options) : put.deadline };
+    }
+    const write = this.#objects.writeAsync(object, put);
+    const stored = yield* publish?.(write) ?? write;
+    if (isOwn) this.#reclaimer.reuse.created(object.flags, stored.bytes);
     return stored;
+  }
+
+  /** After a large asynchronous put, returns a wait for other processes to release old versions. */
+  pace(bytes: number): Promise<void> | undefined {
+    return bytes >= MIN_AWAITED_BYTES ? this.#reclaimer.reuse.wait(bytes) : undefined;
   }
 
   /**

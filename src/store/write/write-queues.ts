@@ -1,0 +1,137 @@
+import type { AsyncLocalStorage } from "node:async_hooks";
+import type { Eager } from "../../base/async/eager.ts";
+import { isThenable } from "../../base/async/race.ts";
+import { countAsWait } from "../wait/thread-waits.ts";
+import { checkSignal, type WaitOptions, within } from "../wait/wait-options.ts";
+
+/** One call of an update's function. All code that it starts inherits this context, even code that outlives it. */
+interface FunctionCall {
+  /** Undefined once the function has finished. */
+  update: QueuedWrite | undefined;
+  readonly outer: FunctionCall | undefined;
+}
+
+/** Created by the first `updateAsync`, because loading its module takes milliseconds. */
+let calls: AsyncLocalStorage<FunctionCall> | undefined;
+
+function innermostRunning(call: FunctionCall | undefined): FunctionCall | undefined {
+  let found = call;
+  while (found !== undefined && found.update === undefined) found = found.outer;
+  return found;
+}
+
+/** Runs one Store's asynchronous writes to each name one at a time, in the order of their calls. */
+export class WriteQueues {
+  readonly #store: string;
+  /** The last write in the queue of each name. */
+  readonly #tails = new Map<string, QueuedWrite>();
+
+  constructor(store: string) {
+    this.#store = store;
+  }
+
+  /** The caller must dispose of the result when it has written the name, or has failed. */
+  enter(name: string): QueuedWrite {
+    return new QueuedWrite(this.#store, this.#tails, name);
+  }
+
+  /** Fails the writes that are waiting. */
+  close(createError: () => Error): void {
+    for (const tail of this.#tails.values()) tail.failWaiters(createError());
+    this.#tails.clear();
+  }
+}
+
+/** A write's place in the queue of its name. */
+export class QueuedWrite implements Disposable {
+  readonly #store: string;
+  readonly #tails: Map<string, QueuedWrite>;
+  readonly #name: string;
+  /** The function that has started this write, and may be awaiting it. */
+  readonly #caller = innermostRunning(calls?.getStore());
+  #previous: QueuedWrite | undefined;
+  #next: QueuedWrite | undefined;
+  #isWaiting: boolean;
+  /** Resolves when this write leaves the queue. Created by the first write that waits for that. */
+  #left: PromiseWithResolvers<void> | undefined;
+  #closed: Error | undefined;
+
+  constructor(store: string, tails: Map<string, QueuedWrite>, name: string) {
+    this.#store = store;
+    this.#tails = tails;
+    this.#name = name;
+    this.#previous = tails.get(name);
+    if (this.#previous !== undefined) this.#previous.#next = this;
+    tails.set(name, this);
+    this.#isWaiting = this.#blocker() !== undefined;
+  }
+
+  /** If true, the write must call `wait` first. */
+  get isWaiting(): boolean {
+    return this.#isWaiting;
+  }
+
+  /** Whether the function of an update has started this write. */
+  get isNested(): boolean {
+    return this.#caller !== undefined;
+  }
+
+  /** Waits for the earlier writes. `deadline` is a `now()` time. @throws TimedOutError, AbortedError, StoreClosedError */
+  *wait(options: WaitOptions, deadline: number): Eager<void> {
+    for (let blocker = this.#blocker(); blocker !== undefined && !this.#closed; blocker = this.#blocker()) {
+      blocker.#left ??= Promise.withResolvers();
+      const what = `waiting for earlier writes to ${JSON.stringify(this.#name)}`;
+      yield countAsWait(within(blocker.#left.promise, what, options, deadline, this.#store));
+    }
+    if (this.#closed) throw this.#closed;
+    checkSignal(options, this.#store);
+    this.#isWaiting = false;
+  }
+
+  /** Calls the function of this update, and awaits its result. Meanwhile, the writes that it starts may go first. */
+  *callFunction(work: () => unknown, options: WaitOptions, deadline: number): Eager<unknown> {
+    calls ??= new (process.getBuiltinModule("node:async_hooks").AsyncLocalStorage)();
+    const call: FunctionCall = { update: this, outer: this.#caller };
+    try {
+      const result = calls.run(call, work);
+      if (!isThenable(result)) return result;
+      // A lazy thenable, such as a query, only starts its work now.
+      return yield calls.run(call, () => within(Promise.resolve(result), "the update", options, deadline, this.#store));
+    } finally {
+      call.update = undefined;
+    }
+  }
+
+  failWaiters(error: Error): void {
+    for (let write: QueuedWrite | undefined = this; write !== undefined; write = write.#previous) {
+      write.#closed = error;
+      write.#left?.resolve();
+    }
+  }
+
+  [Symbol.dispose](): void {
+    const previous = this.#previous;
+    if (previous !== undefined) previous.#next = this.#next;
+    if (this.#next !== undefined) this.#next.#previous = previous;
+    else if (previous === undefined || this.#closed) this.#tails.delete(this.#name);
+    else this.#tails.set(this.#name, previous);
+    this.#left?.resolve();
+  }
+
+  /** Returns the last of the earlier writes that this one can wait for without a deadlock. */
+  #blocker(): QueuedWrite | undefined {
+    let blocker = this.#previous;
+    if (blocker === undefined || this.#caller === undefined) return blocker;
+    // A write may hold up the update whose function has started it, and all that are waiting behind it.
+    const heldUp = new Set<QueuedWrite>([this]);
+    for (const write of heldUp) {
+      const update = innermostRunning(write.#caller)?.update;
+      if (update !== undefined) heldUp.add(update);
+      let next = write.#next;
+      while (next !== undefined && !next.#isWaiting) next = next.#next;
+      if (next !== undefined) heldUp.add(next);
+    }
+    while (blocker !== undefined && heldUp.has(blocker)) blocker = blocker.#previous;
+    return blocker;
+  }
+}
