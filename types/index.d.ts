@@ -306,7 +306,10 @@ export interface FailureContext {
 export interface FollowOptions extends CurrentOptions {
   /** Ends the loop when aborted. Default: none. */
   signal?: AbortSignal;
-  /** What to do when the name is unbound: `"end"` the loop, or `"wait"` (default) until it is bound again. */
+  /**
+   * What to do when the name is unbound: `"end"` the loop, or `"wait"` (default) until it is bound. A loop that waits first
+   * yields `undefined` if it has yielded a value.
+   */
   whenUnbound?: "wait" | "end";
 }
 
@@ -328,7 +331,8 @@ export declare class Follower<T = unknown> implements AsyncIterableIterator<T>, 
   /** @internal */
   constructor(internal: never);
   /**
-   * Waits for a version that has not been returned yet, and returns the latest one.
+   * Waits for a version that has not been returned yet, and returns the latest one. If the name is freed instead,
+   * returns `undefined` as the value, once.
    *
    * @throws (rejects) DecodeError, StoreFullError, LockTimeoutError; `next` can be called again afterwards.
    * @example
@@ -1197,15 +1201,22 @@ export declare class Store implements Disposable {
   lease<T>(target: Target<T>): Lease<T>;
   /**
    * Iterates asynchronously over the values of a name: the current one, then the latest after each replacement. A slow
-   * reader skips intermediate versions and never sees one twice. The only cost to the writer is a wake-up.
+   * reader skips intermediate versions and never sees one twice. If the name is freed, the loop yields `undefined` and goes
+   * on. The only cost to the writer is a wake-up.
    *
    * @throws BadNameError, InvalidArgumentError.
    * @example
    * ```ts
-   * for await (const { rows } of store.follow<{ rows: Float64Array }>("features", { signal: AbortSignal.timeout(10) })) console.log(rows.length);
+   * for await (const features of store.follow<{ rows: Float64Array }>("features", { signal: AbortSignal.timeout(10) })) console.log(features?.rows.length);
    * ```
    */
-  follow<T = unknown>(name: string, options?: FollowOptions): Follower<T>;
+  follow<T = unknown>(
+    name: string,
+    options: FollowOptions & {
+      whenUnbound: "end";
+    },
+  ): Follower<T>;
+  follow<T = unknown>(name: string, options?: FollowOptions): Follower<T | undefined>;
   /**
    * Tracks the latest value of a name, for frequent readers such as request handlers. Each read checks shared memory,
    * and each version is decoded once, and frozen. Calls with the same name and options return the same object until it is

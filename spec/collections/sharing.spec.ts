@@ -268,7 +268,7 @@ test("current and follow deliver whole versions", async () => {
   store.put(newCatalog(), NAMED);
   const current = await store.current<Catalog>("catalog").ready;
   const versions: Catalog[] = [];
-  for await (const catalog of store.follow<Catalog>("catalog")) {
+  for await (const catalog of store.follow<Catalog>("catalog", { whenUnbound: "end" })) {
     expectChanges(current.value, versions.length);
     if (versions.push(catalog) === 5) break;
     store.update<Catalog>("catalog", old => change(old!, versions.length));

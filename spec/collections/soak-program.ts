@@ -63,7 +63,7 @@ export function check({ map, index, total }: Ledger): void {
 
 /** Yields the versions that a process sees, in one of the five ways. */
 async function* versions(store: Store, role: string, id: string, random: Random): AsyncGenerator<Ledger> {
-  if (role === "follow") yield* store.follow<Ledger>(NAME);
+  if (role === "follow") yield* store.follow<Ledger>(NAME) as AsyncIterable<Ledger>;
   const current = role === "current" ? await store.current<Ledger>(NAME).ready : undefined;
   const change = (old: Ledger | undefined) => changed(old!, id, random);
   for (; ; await Bun.sleep(0)) {

@@ -57,7 +57,7 @@ test("current and follow deliver each version", async () => {
   const current = await store.current<Catalog>("catalog").ready;
   const old = current.value;
   const sizes: number[][] = [];
-  for await (const { size } of store.follow<Catalog>("catalog")) {
+  for await (const { size } of store.follow<Catalog>("catalog") as AsyncIterable<Catalog>) {
     sizes.push([size, current.value.size]);
     if (size === 2000) break;
     publish(2000);

@@ -508,15 +508,17 @@ export class Store implements Disposable {
 
   /**
    * Iterates asynchronously over the values of a name: the current one, then the latest after each replacement. A slow
-   * reader skips intermediate versions and never sees one twice. The only cost to the writer is a wake-up.
+   * reader skips intermediate versions and never sees one twice. If the name is freed, the loop yields `undefined` and goes
+   * on. The only cost to the writer is a wake-up.
    *
    * @throws BadNameError, InvalidArgumentError.
    * @example
    * ```ts
-   * for await (const { rows } of store.follow<{ rows: Float64Array }>("features", { signal: AbortSignal.timeout(10) })) console.log(rows.length);
+   * for await (const features of store.follow<{ rows: Float64Array }>("features", { signal: AbortSignal.timeout(10) })) console.log(features?.rows.length);
    * ```
    */
-  follow<T = unknown>(name: string, options?: FollowOptions): Follower<T>;
+  follow<T = unknown>(name: string, options: FollowOptions & { whenUnbound: "end" }): Follower<T>;
+  follow<T = unknown>(name: string, options?: FollowOptions): Follower<T | undefined>;
   follow<T = unknown>(name: string, options?: FollowOptions, list?: unknown): Follower<T> {
     if (isCallback(list)) options = undefined;
     checkOptions(options, '{ whenUnbound: "end" }', FOLLOW_OPTION_NAMES);

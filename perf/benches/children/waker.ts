@@ -29,7 +29,8 @@ const modes = {
     using store = openStore(address);
     respond("ready");
     latencies.length = count;
-    for await (const [sentNs, i] of store.follow<Float64Array>(wakeName(mode, 0))) {
+    for await (const message of store.follow<Float64Array>(wakeName(mode, 0))) {
+      const [sentNs, i] = message!;
       latencies[i!] = (nowNs() - sentNs!) / 1e3;
       if (i === count - 1) break;
     }

@@ -80,6 +80,22 @@ test("follow returns the latest version once, and skips those in between", async
   expect((await next).value).toBe("fourth");
 });
 
+test("follow yields undefined when the published name is freed, and goes on", async () => {
+  const ref = await publish(a, "key", 1);
+  await using keys = b.store.follow("key", { anywhere });
+  expect((await keys.next()).value).toBe(1);
+  a.store.free(ref);
+  expect(await keys.next()).toEqual({ done: false, value: undefined });
+  const next = keys.next();
+  await publish(a, "key", 2);
+  expect((await next).value).toBe(2);
+});
+
+test("the last of several calls that publish a name wins", async () => {
+  await Promise.all([new Blob(["first"]), "second", "last"].map(value => publish(a, "ordered", value)));
+  expect([a.store.peek("ordered"), await b.store.get("ordered", { anywhere })]).toEqual(["last", "last"]);
+});
+
 test("current and follow retire the versions of a published name", async () => {
   const options = { anywhere, retireAfter: 1 };
   const versionOf = (n: number) => ({ rows: new Float64Array(5000).fill(n), list: SharedList.from([n]) });

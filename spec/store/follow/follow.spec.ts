@@ -73,7 +73,7 @@ test("a follower may skip versions, but gets the others in order, and always the
       const store = freshStore();
       const writer = sameStore(store);
       const current = store.current<number>("n");
-      const seen: number[] = [];
+      const seen: (number | undefined)[] = [];
       const loop = (async () => {
         for await (const version of store.follow<number>("n")) {
           seen.push(version);
@@ -88,13 +88,16 @@ test("a follower may skip versions, but gets the others in order, and always the
         }
         if (step === "free") writer.free("n");
         if (step === "other") writer.put(versions.length, bound("m"));
-        if (step === "turn") await Bun.sleep(0);
+        if (step === "turn") await until(() => seen.at(-1) === store.peek("n"));
         expect(current.value).toBe(store.peek("n"));
       }
       writer.put(-1, bound());
       await loop;
       expect(seen.at(-1)).toBe(-1);
-      expect(seen.slice(0, -1)).toEqual(versions.filter(version => seen.includes(version)));
+      const values = seen.slice(0, -1).filter(version => version !== undefined);
+      expect(values).toEqual(versions.filter(version => seen.includes(version)));
+      // Each undefined follows a value.
+      expect(seen.filter((version, i) => version === undefined && seen[i - 1] === undefined)).toEqual([]);
       store.close();
       writer.close();
     }),
@@ -120,6 +123,7 @@ test('a follower of an unbound name waits, or ends with whenUnbound: "end"', asy
   store.put("kept", { name: "n", pin: true });
   expect((await first).value).toBe("kept");
   await ends(() => store.free("n"));
+  expect(await waits.next()).toEqual({ done: false, value: undefined });
   const second = waits.next();
   store.put("cache", { name: "n", pin: false })[Symbol.dispose]();
   expect((await second).value).toBe("cache");
@@ -127,6 +131,26 @@ test('a follower of an unbound name waits, or ends with whenUnbound: "end"', asy
     while (store.contains("n")) putFiller(store, "x".repeat(1000));
   });
 });
+
+test.each([undefined, "1h"] as const)(
+  "a follower yields undefined after a free, with retireAfter: %p",
+  async retireAfter => {
+    const store = freshStore();
+    const writer = sameStore(store);
+    await using follower = store.follow("n", { retireAfter });
+    for (const isWaiting of [true, false]) {
+      const first = follower.next();
+      await Bun.sleep(0);
+      writer.put("granted", bound());
+      expect((await first).value).toBe("granted");
+      const next = isWaiting ? follower.next() : undefined;
+      await Bun.sleep(0);
+      writer.free("n");
+      await Bun.sleep(0);
+      expect(await (next ?? follower.next())).toEqual({ done: false, value: undefined });
+    }
+  },
+);
 
 test("a follower ends on an abort, on return(), and when its store is closed or destroyed", async () => {
   const store = freshStore();

@@ -23,7 +23,7 @@ function startReader(store: Store, way: string): Child {
       if (way === "get") say((await store.get<Version>("model")).version);
       const current = way === "current" ? await store.current<Version>("model").ready : undefined;
       if (current !== undefined) say(current.value.version);
-      if (way === "follow") for await (const { version } of store.follow<Version>("model")) if (version === 0) say(0);
+      if (way === "follow") for await (const model of store.follow<Version>("model")) if (model!.version === 0) say(0);
       await hear();
       say([store.name, current?.value.version]);
     },

@@ -122,7 +122,7 @@ test("a follower retires a version while the loop is busy, and holds none that i
   publish(store, 1);
   const seen: number[] = [];
   let last!: Float64Array;
-  for await (last of store.follow<Float64Array>("n", { retireAfter: 1, unsafeReuse: true })) {
+  for await (last of store.follow<Float64Array>("n", { retireAfter: 1, unsafeReuse: true, whenUnbound: "end" })) {
     seen.push(last[0]!);
     if (seen.length === 3) break;
     for (const step of [1, 2]) {

@@ -21,7 +21,10 @@ import type { Versions } from "./name-versions.ts";
 export interface FollowOptions extends CurrentOptions {
   /** Ends the loop when aborted. Default: none. */
   signal?: AbortSignal;
-  /** What to do when the name is unbound: `"end"` the loop, or `"wait"` (default) until it is bound again. */
+  /**
+   * What to do when the name is unbound: `"end"` the loop, or `"wait"` (default) until it is bound. A loop that waits first
+   * yields `undefined` if it has yielded a value.
+   */
   whenUnbound?: "wait" | "end";
 }
 
@@ -58,6 +61,8 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
   readonly #endsUnbound: boolean;
   #found: ObjectRef | undefined;
   #ended = false;
+  /** Whether `next` has returned a version, and has not reported since that the name is unbound. */
+  #hasValue = false;
   /** Set with `retireAfter`, where the follower also listens between `next` calls, so a slow loop retires on time. */
   readonly #unlisten: (() => void) | undefined;
   /** Whether the listener has to find out when the version that `next` returned is replaced. */
@@ -87,7 +92,8 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
   }
 
   /**
-   * Waits for a version that has not been returned yet, and returns the latest one.
+   * Waits for a version that has not been returned yet, and returns the latest one. If the name is freed instead,
+   * returns `undefined` as the value, once.
    *
    * @throws (rejects) DecodeError, StoreFullError, LockTimeoutError; `next` can be called again afterwards.
    * @example
@@ -166,6 +172,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
       try {
         await this.#waits.until(() => this.#poll(), this.#waiting, undefined, this.#versions.waker);
         if (this.#found !== undefined) return { done: false, value: (await this.#take(this.#found)) as T };
+        if (!this.#ended) return this.#reportUnbound();
       } catch (error) {
         if (ENDS.some(type => error instanceof type)) this.#ended = true;
         // Keep going if the version was replaced or freed during the read.
@@ -181,13 +188,21 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
     this.#found = this.#versions.next();
     if (this.#found !== undefined || !this.#versions.isBound) this.#reader.onReplaced?.();
     if (this.#endsUnbound && !this.#versions.isBound) this.#ended = true;
-    return this.#ended || this.#found !== undefined;
+    return this.#ended || this.#found !== undefined || (this.#hasValue && !this.#versions.isBound);
+  }
+
+  #reportUnbound(): IteratorResult<T, undefined> {
+    this.#hasValue = false;
+    // The poll may have started a lookup, which must not keep the process alive until the next call.
+    this.#versions.stop?.();
+    return { done: false, value: undefined as T };
   }
 
   async #take(ref: ObjectRef): Promise<unknown> {
     this.#found = undefined;
     try {
       const value = await this.#reader.get(ref, this.#waiting);
+      this.#hasValue = true;
       this.#isWatching = this.#unlisten !== undefined && !this.#ended;
       // It may have been replaced during the read.
       if (this.#isWatching) this.#waits.wake(this.#versions.waker);
