@@ -11,17 +11,20 @@ function guessCostS(spec: string): number {
   return tier === "browser" || tier === "compat" ? 12 : Number.POSITIVE_INFINITY;
 }
 
-/** A spec that mostly waits takes the time of one of two cores. */
-const costOf = ([wallS, cpuS]: Time): number => Math.max(cpuS, Math.min(wallS / 2, 4 * cpuS));
+/** Waiting costs time too. It counts only up to a limit, or a busy machine would run far fewer specs. */
+const costOf = ([wallS, cpuS]: Time): number => Math.max(cpuS, Math.min(wallS / 2, 2 * cpuS));
 
 /** Starts the closest specs first, and no more once they have used `limitS` of CPU time, or one has failed. */
 export class Budget implements Schedule {
-  /** The cost of each spec that has started. It is an estimate until the spec has finished. */
-  readonly #started = new Map<string, number>();
+  readonly #started = new Set<string>();
+  /** The estimated cost of each running spec. */
+  readonly #running = new Map<string, number>();
   readonly #scores: ReadonlyMap<string, number>;
   readonly #limitS: number;
   readonly #estimate: (spec: string) => number;
+  #spentS = 0;
   #hasFailed = false;
+  #nextFinish = Promise.withResolvers<void>();
 
   /** @param scores how close each spec is to the change. Those with an infinite score run whatever they cost. */
   constructor(scores: ReadonlyMap<string, number>, limitS: number, estimate = estimator()) {
@@ -42,18 +45,28 @@ export class Budget implements Schedule {
     return score === Number.POSITIVE_INFINITY ? Number.MAX_VALUE : score / (1 + this.#estimate(spec)) ** 0.25;
   }
 
-  admit(spec: string): boolean {
-    const spentS = Math.sumPrecise(this.#started.values());
+  async admit(spec: string): Promise<boolean> {
     const costS = this.#estimate(spec);
     const isRequired = this.#scores.get(spec) === Number.POSITIVE_INFINITY;
-    if (this.#hasFailed || (!isRequired && spentS + costS > this.#limitS)) return false;
-    this.#started.set(spec, Math.min(costS, this.#limitS));
-    return true;
+    const fitsBeside = (runningS: number): boolean => isRequired || this.#spentS + runningS + costS <= this.#limitS;
+    while (!this.#hasFailed && fitsBeside(0)) {
+      if (fitsBeside(Math.sumPrecise(this.#running.values()))) {
+        this.#started.add(spec);
+        this.#running.set(spec, Math.min(costS, this.#limitS));
+        return true;
+      }
+      // The running specs may cost less than estimated.
+      await this.#nextFinish.promise;
+    }
+    return false;
   }
 
   finish(spec: string, time: Time, hasPassed: boolean): void {
-    this.#started.set(spec, costOf(time));
+    this.#running.delete(spec);
+    this.#spentS += costOf(time);
     this.#hasFailed ||= !hasPassed;
+    this.#nextFinish.resolve();
+    this.#nextFinish = Promise.withResolvers();
   }
 }
 

@@ -22,7 +22,7 @@ export interface Schedule {
   /** Specs with a higher priority start first. */
   priorityOf(spec: string): number;
   /** Called when it is the spec's turn. Returns whether it runs. */
-  admit(spec: string): boolean;
+  admit(spec: string): Promise<boolean>;
   finish(spec: string, time: Time, hasPassed: boolean): void;
 }
 
@@ -76,7 +76,7 @@ export async function runSpecs(specs: readonly string[], options: SpecOptions = 
   const ordered = specs.toSorted((a, b) => priorities.get(b)! - priorities.get(a)!);
   let doneCount = 0;
   const runOne = async (spec: string): Promise<Outcome> => {
-    if (schedule?.admit(spec) === false) return sumOf([]);
+    if ((await schedule?.admit(spec)) === false) return sumOf([]);
     const outcome = await runSpec(spec, options);
     schedule?.finish(spec, outcome.time, outcome.failures.length === 0);
     const [wall, cpu] = outcome.time.map(seconds => seconds.toFixed(1));

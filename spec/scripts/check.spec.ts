@@ -111,19 +111,20 @@ describe("the budget of specs", () => {
     expect(order).toEqual(["own", "cheap", "near", "far"]);
   });
 
-  test("always admits a file's own spec, and counts what specs have really cost", () => {
+  test("always admits a file's own spec, and then counts what it has really cost", async () => {
     const budget = budgetOf(10);
-    expect([budget.admit("own"), budget.admit("cheap")]).toEqual([true, false]);
+    expect(await budget.admit("own")).toBe(true);
+    const waiting = [budget.admit("near"), budget.admit("far")];
     budget.finish("own", [3, 3], true);
-    expect([budget.admit("near"), budget.admit("far")]).toEqual([false, true]);
+    expect(await Promise.all(waiting)).toEqual([false, true]);
     expect(budget.left).toEqual(["near", "cheap"]);
   });
 
-  test("admits nothing after a failure", () => {
+  test("admits nothing after a failure", async () => {
     const budget = budgetOf(100);
-    budget.admit("near");
+    await budget.admit("near");
     budget.finish("near", [1, 1], false);
-    expect([budget.admit("own"), budget.admit("far")]).toEqual([false, false]);
+    expect([await budget.admit("own"), await budget.admit("far")]).toEqual([false, false]);
   });
 });
 
