@@ -141,6 +141,7 @@ static int32_t register_client(pm_client *client, uint64_t key) {
 		pm_store_relaxed(&record->reserving, 0);
 		pm_store_relaxed(&record->release, PLASMID_VERSION);
 		pm_store_relaxed(&client->super->release, PLASMID_VERSION);
+		pm_store_relaxed(&client->super->birth, client->file.birth);
 		pm_store(&record->awaited_groups, 0);
 		pm_store(&record->waiting, 0);
 		pm_store(&record->state, PM_CLIENT_ACTIVE);

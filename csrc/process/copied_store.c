@@ -26,6 +26,13 @@ static int32_t refuse(const char *directory, const char *name) {
 	return pm_caused_by(EPERM, PLASMID_E_BAD_SEGMENT);
 }
 
+/* Call after loading a record's state, which its client has stored after the birth time. A process that cannot read that
+ * time, such as one in a sandbox, must still share the store with those that can. */
+static bool has_other_birth(const pm_client *client) {
+	const uint32_t birth = pm_load_relaxed(&client->super->birth);
+	return birth != 0 && client->file.birth != 0 && birth != client->file.birth;
+}
+
 int32_t pm_copied_store_check(pm_client *client, const char *directory, const char *name, uint32_t flags) {
 	const uint32_t own = (uint32_t)client->file.inode;
 	/* Such a copy counts as abandoned, and is replaced with an empty store. */
@@ -34,7 +41,7 @@ int32_t pm_copied_store_check(pm_client *client, const char *directory, const ch
 	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
 		pm_client_record *record = &client->records[i];
 		const uint32_t state = pm_load(&record->state), file = pm_load_relaxed(&record->file);
-		if (state == PM_CLIENT_FREE || file == 0 || file == own)
+		if (state == PM_CLIENT_FREE || file == 0 || (file == own && !has_other_birth(client)))
 			continue;
 		if ((flags & PLASMID_OPEN_ACCEPT_COPY) != 0)
 			pm_store_relaxed(&record->file, own);

@@ -1,8 +1,9 @@
 /* copied_store.h - recognizes a store whose file was copied while it was in use.
  *
  * A copy takes time, so its tables may describe other objects than its heap holds. No check can find that afterwards.
- * The sign is a client record that names another inode. A process that was killed leaves the same record as one that was
- * writing, and a process that attaches after the records were copied leaves none. */
+ * The sign is a client record that names another file: by its inode number or, because those repeat, by the birth time
+ * in the superblock. A process that was killed leaves the same record as one that was writing, and a process
+ * that attaches after the records were copied leaves none. */
 #ifndef PM_PROCESS_COPIED_STORE_H
 #define PM_PROCESS_COPIED_STORE_H
 

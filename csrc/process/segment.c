@@ -24,6 +24,7 @@
 #include "process/store_directory.h"
 #include "segment/settings/capacity.h"
 #include "segment/client/descriptors.h"
+#include "segment/layout/fingerprint.h"
 #include "segment/pages/map_for_write.h"
 #include "segment/layout/table_offsets.h"
 #include "segment/views/copy_on_write.h"
@@ -136,7 +137,7 @@ int32_t pm_segment_abort_open(pm_client *client, int32_t error) {
 	return pm_caused_by(cause, pm_fail(error, "%s%s", detail, advice));
 }
 
-/* Records the device and inode number of the store's file, which the caller has just opened or created. */
+/* Records the device, inode number and birth time of the store's file, which the caller has just opened or created. */
 static int32_t identify(pm_client *client) {
 	pm_file_id id;
 	client->file.fd = pm_file_identify(client->file.fd, &id);
@@ -144,6 +145,8 @@ static int32_t identify(pm_client *client) {
 		return pm_fail_errno("checking the store's file");
 	client->file.device = id.device;
 	client->file.inode = id.inode;
+	const uint64_t birth_ns = pm_file_birth_ns(client->file.fd);
+	client->file.birth = birth_ns == 0 ? 0 : (uint32_t)pm_hash_add(0, birth_ns) | 1;
 	return 0;
 }
 

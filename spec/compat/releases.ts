@@ -1,15 +1,7 @@
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { root } from "../../scripts/paths.ts";
+import { forgetBirth, recordOwnInode } from "../support/file-identity.ts";
 
 /** The state of a recorded store just before its process exited. */
 export interface Facts {
@@ -114,9 +106,11 @@ export class Release {
    */
   restoreStore(directory: string, name: string, as: string = name): string {
     const file = join(directory, `${encodeURIComponent(as)}.plasmid`);
-    const bytes = this.read(`${fixtureOf(name)}.plasmid`);
-    writeFile(file, bytes);
-    if (this.isAtLeast("0.10")) writeFile(file, withInode(bytes, statSync(file, { bigint: true }).ino));
+    writeFile(file, this.read(`${fixtureOf(name)}.plasmid`));
+    if (this.isAtLeast("0.10")) {
+      recordOwnInode(file);
+      forgetBirth(file);
+    }
     return file;
   }
 
@@ -196,17 +190,6 @@ export function releaseOf(given: string | undefined): Release {
 /** The name of a store's fixtures, without an extension. */
 export function fixtureOf(store: string): string {
   return store.replaceAll("/", "-");
-}
-
-/** Writes an inode number into the client records of a segment; see csrc/segment/layout/layout.h. */
-function withInode(segment: Uint8Array, inode: bigint): Uint8Array {
-  const [MAX_CLIENTS, CLIENTS_AT, RECORD_BYTES, RECORD_FILE] = [36, 48, 192, 12];
-  const view = new DataView(segment.buffer, segment.byteOffset);
-  for (let i = 0; i < view.getUint32(MAX_CLIENTS, true); i++) {
-    const at = view.getUint32(CLIENTS_AT, true) + i * RECORD_BYTES + RECORD_FILE;
-    if (view.getUint32(at) !== 0) view.setUint32(at, Number(BigInt.asUintN(32, inode)), true);
-  }
-  return segment;
 }
 
 function writeFile(path: string, data: Uint8Array | string): void {

@@ -182,7 +182,8 @@ static inline int copy_segment(const segment_view *view, const char *store, uint
 		CHECK(pwrite(fd, view->base + parts[i].at, parts[i].bytes, (off_t)parts[i].at) == (ssize_t)parts[i].bytes);
 	/* The copy stands for the store itself, so its clients must have opened this file. */
 	CHECK(fstat(fd, &info) == 0);
-	const uint32_t inode = (uint32_t)info.st_ino;
+	const uint32_t inode = (uint32_t)info.st_ino, unknown = 0;
+	CHECK(pwrite(fd, &unknown, sizeof unknown, offsetof(pm_superblock, birth)) == sizeof unknown);
 	for (uint32_t i = 0; i < view->super->plan.max_clients; i++) {
 		const uint64_t at = view->super->plan.clients_at + i * sizeof(pm_client_record) + offsetof(pm_client_record, file);
 		CHECK(pwrite(fd, &inode, sizeof inode, (off_t)at) == sizeof inode);

@@ -48,6 +48,20 @@ int pm_file_stat(int fd, pm_file_info *info) {
 	return 0;
 }
 
+uint64_t pm_file_birth_ns(int fd) {
+	/* glibc 2.17 has neither a wrapper nor struct statx, and musl's struct conflicts with the kernel's header. */
+	const uint32_t birth_time = 0x800; /* STATX_BTIME */
+	struct {
+		uint32_t mask, before[19];
+		uint64_t seconds;
+		uint32_t nanoseconds, after[41];
+	} info = {0};
+	_Static_assert(sizeof info == 256, "struct statx");
+	if (syscall(SYS_statx, fd, "", AT_EMPTY_PATH, birth_time, &info) != 0 || (info.mask & birth_time) == 0)
+		return 0;
+	return info.seconds * 1000000000u + info.nanoseconds;
+}
+
 int pm_file_stat_at(int dir_fd, const char *path, pm_file_info *info) {
 	struct stat from;
 	if (fstatat(dir_fd, path, &from, AT_SYMLINK_NOFOLLOW) != 0)

@@ -44,6 +44,9 @@ typedef struct pm_file_info {
 
 int pm_file_stat(int fd, pm_file_info *info);
 
+/* Returns the Unix time at which the file was created, or 0 if the kernel or the file system does not report it. */
+uint64_t pm_file_birth_ns(int fd);
+
 /* Like pm_file_stat, by path. Does not follow symbolic links. */
 int pm_file_stat_at(int dir_fd, const char *path, pm_file_info *info);
 

@@ -109,6 +109,11 @@ int pm_file_stat(int fd, pm_file_info *info) {
 	return 0;
 }
 
+uint64_t pm_file_birth_ns(int fd) {
+	(void)fd;
+	return 0;
+}
+
 int pm_file_stat_at(int dir_fd, const char *name, pm_file_info *info) {
 	char *path = path_in(dir_fd, name);
 	const file *entry = path == NULL ? NULL : find(path);

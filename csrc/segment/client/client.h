@@ -141,6 +141,7 @@ typedef struct pm_client_shortage {
 /* The segment's file and this client's descriptors; see segment/client/descriptors.h. */
 typedef struct pm_client_file {
 	uint64_t device, inode;
+	uint32_t birth; /* hash of the time at which the file was created; 0: unknown */
 	char *path;
 	int fd;          /* used to grow and map the file */
 	int lock_fd;     /* holds the one-byte file lock that shows this client is alive; never used for probing */

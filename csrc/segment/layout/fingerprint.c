@@ -27,7 +27,7 @@ static const fact of_plan[] = {
 
 #define T pm_superblock
 static const fact of_superblock[] = {
-	ALL, F(plan), ADDED(release)
+	ALL, F(plan), ADDED(release) ADDED(birth)
 	F(lock), F(waking), F(lanes), ADDED(batch_sealing) ADDED(batch_paused) ADDED(batches) ADDED(progress)
 	ADDED(checked_by) ADDED(clean_sum) ADDED(clean_ns)
 	F(destroyed), F(subscribers), F(damaged), F(recovered), F(reaped), F(quarantined),

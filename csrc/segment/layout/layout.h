@@ -495,6 +495,7 @@ typedef struct pm_chunk_map {
 typedef struct pm_superblock {
 	pm_plan plan;     /* immutable after creation, except for its version */
 	uint32_t release; /* PLASMID_VERSION of the last client that attached; 0 before 0.9 */
+	uint32_t birth;   /* pm_client_file.birth of that client; 0 before 0.11; see process/copied_store.h */
 
 	/* The lock (segment/lock/lock.c). These words have a cache line to themselves, because every writer changes
 	 * `lock`. */
