@@ -1,5 +1,6 @@
 /** Every function that takes options refuses one that it does not know, and one with an invalid value. */
 import { describe, expect, test } from "bun:test";
+import { runInNewContext } from "node:vm";
 import * as flechette from "@uwdata/flechette";
 import Keyv from "keyv";
 import { createStorage } from "unstorage";
@@ -44,16 +45,20 @@ async function within<T extends Disposable | AsyncDisposable>(opening: T | Promi
 
 async function withoutServer(open: (name: string, options: object) => Promise<unknown>, options: object) {
   using folder = new TestFolder();
-  await open("main", { directory: folder.path, ...options }).catch(error => {
+  await open("main", plus({ directory: folder.path }, options)).catch(error => {
     if (!(error instanceof NodeUnavailableError)) throw error;
   });
 }
 
+/** Only a plain object is merged. Any other must reach the function as it is. */
+const plus = <T extends object>(required: T, options: object) =>
+  options.constructor === Object ? { ...required, ...options } : (options as T);
+
 /** Calls each function with valid arguments and the additional options. */
 const CALLS: Record<string, (options: object) => unknown> = {
-  "Store.open": options => freshStore(options),
-  "Store.list": options => Store.list({ directory, ...options }),
-  "Store.destroy": options => Store.destroy(freshStore().name, { directory, ...options }),
+  "Store.open": options => Store.open(freshName(), plus(temporary, options)).close(),
+  "Store.list": options => Store.list(plus({ directory }, options)),
+  "Store.destroy": options => Store.destroy(freshStore().name, plus({ directory }, options)),
   "Store.put": options => freshStore().put(1, options),
   "Store.putMany": options => freshStore().putMany([1], options),
   "Store.putAsync": options => freshStore().putAsync(1, options),
@@ -74,16 +79,16 @@ const CALLS: Record<string, (options: object) => unknown> = {
   "Store.objects": options => freshStore().objects(options),
   "Store.subscribe": options => freshStore().subscribe(options).return(),
   "Store.check": options => freshStore().check(options),
-  "Store.trim": options => freshStore().trim({ unit: "bytes", ...options }),
+  "Store.trim": options => freshStore().trim(plus({ unit: "bytes" }, options)),
   "ObjectRef.export": options => freshStore().put(1).export(options),
 
-  encode: options => encode(1, { buffers: [], code: true, ...options }),
+  encode: options => encode(1, plus({ buffers: [], code: true }, options)),
   encodeAsync: options => encodeAsync(new Blob(["text"]), options),
-  decode: options => decode(encode(1), { buffers: [], references: [], ...options }),
+  decode: options => decode(encode(1), plus({ buffers: [], references: [] }, options)),
   Encoder: options => new Encoder(options),
   Decoder: options => new Decoder(options),
   explain: options => explain(1, options),
-  inspectSerializability: options => inspectSerializability(1, { stream: null, ...options }),
+  inspectSerializability: options => inspectSerializability(1, plus({ stream: null }, options)),
   useArrow: options => useArrow(flechette, options),
   "SharedMap.from": options => SharedMap.from([], options),
   "SharedMap.fromAsync": options => SharedMap.fromAsync([], options),
@@ -94,13 +99,13 @@ const CALLS: Record<string, (options: object) => unknown> = {
   "SharedSet.from": options => SharedSet.from([], options),
   "SharedSet.fromAsync": options => SharedSet.fromAsync([], options),
 
-  "Cache.open": options => Cache.open(freshName(), { ...temporary, ...options }).close(),
-  "Cache.destroy": options => within(openCache(), cache => Cache.destroy(cache.name, { directory, ...options })),
+  "Cache.open": options => Cache.open(freshName(), plus(temporary, options)).close(),
+  "Cache.destroy": options => within(openCache(), cache => Cache.destroy(cache.name, plus({ directory }, options))),
   "Cache.set": options => within(openCache(), cache => cache.set("key", 1, options)),
   "Cache.update": options => within(openCache(), cache => cache.update("key", () => 1, options)),
   "Cache.getOrSet": options => within(openCache(), cache => cache.getOrSet("key", () => 1, options)),
-  KeyvPlasmid: options => new KeyvPlasmid({ name: freshName(), ...temporary, ...options }).disconnect(),
-  plasmidDriver: options => plasmidDriver({ name: freshName(), ...temporary, ...options }).dispose(),
+  KeyvPlasmid: options => new KeyvPlasmid(plus({ name: freshName(), ...temporary }, options)).disconnect(),
+  plasmidDriver: options => plasmidDriver(plus({ name: freshName(), ...temporary }, options)).dispose(),
 
   "Channel.open": options => Channel.open(freshStore(), "channel", options).close(),
   "Channel.send": options => within(openChannel(), channel => channel.send(1, options)),
@@ -115,19 +120,20 @@ const CALLS: Record<string, (options: object) => unknown> = {
     within(openChannel(), channel => Promise.all([channel.each(() => {}, options), channel.end()])),
   "Consumer.stop": options => within(openChannel(), channel => channel.each(() => {}).stop(options)),
   "Lock.acquire": async options => (await Lock.acquire(freshStore(), "lock", options)).release(),
-  Semaphore: options => new Semaphore(freshStore(), "semaphore", { permits: 1, ...options }),
+  Semaphore: options => new Semaphore(freshStore(), "semaphore", plus({ permits: 1 }, options)),
   "Semaphore.acquire": async options => (await openSemaphore().acquire(options)).release(),
   "Semaphore.tryAcquire": options => openSemaphore().tryAcquire(options)!.release(),
-  RateLimiter: options => new RateLimiter(freshStore(), "limiter", { limit: 1, window: "1s", ...options }),
+  RateLimiter: options => new RateLimiter(freshStore(), "limiter", plus({ limit: 1, window: "1s" }, options)),
 
   save: options => within(snapshotPath(), ({ file }) => save(freshStore(), file, options)),
-  load: options => within(snapshotPath(), ({ file }) => load(freshStore(), file, { once: true, ...options })),
+  load: options => within(snapshotPath(), ({ file }) => load(freshStore(), file, plus({ once: true }, options))),
 
-  "Pool.open": async options => (await Pool.open(freshName(), { ...temporary, workers: 0, ...options })).close(),
+  "Pool.open": async options => (await Pool.open(freshName(), plus({ ...temporary, workers: 0 }, options))).close(),
   "Pool.connect": options => withoutServer(Pool.connect, options),
-  "Pool.close": options => within(openPool(), pool => pool.close({ drain: true, ...options })),
+  "Pool.close": options => within(openPool(), pool => pool.close(plus({ drain: true }, options))),
   connect: options => withoutServer(connect, options),
-  task: options => within(openPool(), pool => pool.run(task(import.meta, "task", () => 1, { code: true, ...options }))),
+  task: options =>
+    within(openPool(), pool => pool.run(task(import.meta, "task", () => 1, plus({ code: true }, options)))),
   "Task.with": options => within(openPool(), () => add.with(options).submit(1, 2)),
   "PoolClient.get": options => within(openPool(), pool => pool.get(add.submit(1, 2), options)),
   "PoolClient.map": options => within(openPool(), pool => pool.map(add as never, [], options)),
@@ -136,15 +142,16 @@ const CALLS: Record<string, (options: object) => unknown> = {
   actor: options => actor(import.meta, freshName(), class {}, options as never),
   "Actor.list": options => within(openPool(), () => Actor.list(options)),
   "Actor.create": options => within(openPool(), () => Counter.create(options)),
-  "Actor.createGroup": options => within(openPool(), () => Counter.createGroup({ size: 1, ...options })),
-  "Actor.getOrCreate": options => within(openPool(), () => Counter.getOrCreate({ name: "counter", ...options })),
+  "Actor.createGroup": options => within(openPool(), () => Counter.createGroup(plus({ size: 1 }, options))),
+  "Actor.getOrCreate": options => within(openPool(), () => Counter.getOrCreate(plus({ name: "counter" }, options))),
   "Actor.lookup": options =>
     within(openPool(), () => Counter.create({ name: "one" }).then(() => Counter.lookup("one", options))),
   "ActorProxy.with": options => within(openPool(), async () => (await Counter.create()).with(options)),
 
   spill: options =>
-    within(new TestFolder(), ({ path }) => freshStore({ spill: { directories: path, ...options } }).close()),
-  workers: async options => (await Pool.open(freshName(), { ...temporary, workers: { max: 1, ...options } })).close(),
+    within(new TestFolder(), ({ path }) => freshStore({ spill: plus({ directories: path }, options) }).close()),
+  workers: async options =>
+    (await Pool.open(freshName(), { ...temporary, workers: plus({ max: 1 }, options) })).close(),
 };
 
 /** The error of a call, or undefined if it succeeds. */
@@ -162,6 +169,34 @@ describe("an unknown option is refused, unless it is undefined, by", () => {
       expect(error!.message).toContain('has no option "colour"');
       await call({ colour: undefined });
     });
+});
+
+describe("options that are no plain object are refused by", () => {
+  class Settings {
+    get ttl() {
+      return 5;
+    }
+  }
+  const duration = Temporal.Duration.from({ seconds: 5 });
+  const values = [duration, new Date(), new Settings(), Promise.resolve({}), Object(5), /a/, new WeakMap()];
+  for (const [path, call] of Object.entries(CALLS))
+    test(path, async () => {
+      for (const options of [duration, values[1 + (path.length % (values.length - 1))]]) {
+        const error = await errorOf(() => call(options));
+        expect([error?.code, error?.message]).toEqual(["ERR_PLASMID_INVALID", expect.stringContaining("plain object")]);
+      }
+    });
+});
+
+test("options may lack a prototype, inherit from others, be a module, or come from another realm", async () => {
+  using cache = openCache();
+  const module = await import(`data:text/javascript,${'export const ttl = "1h"'}`);
+  const own = { ttl: "1h" };
+  const all = [{ __proto__: null, ...own }, Object.create(own), module, runInNewContext('({ ttl: "1h" })')];
+  for (const [i, options] of all.entries()) {
+    cache.set(`${i}`, 1, options);
+    expect(cache.remainingTtl(`${i}`)).toBeLessThanOrEqual(3_600_000);
+  }
 });
 
 /** Any value can be the reason for a retry. */

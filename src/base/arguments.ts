@@ -72,7 +72,7 @@ export function isCount(value: unknown): value is number {
 }
 
 /**
- * Checks that `options`, if given, is an object with only the options in `names`. Call it before changing anything.
+ * Checks that `options`, if given, is a plain object with only the options in `names`. Call it before changing anything.
  *
  * @param example valid options, for the error message
  * @param names an `OptionNames`
@@ -86,9 +86,23 @@ export function checkOptions(
   allowsIndex = false,
 ): void {
   if (options === undefined || options === null) return;
-  if (typeof options === "object" && !(Symbol.iterator in options)) names.check(options);
+  if (typeof options === "object" && isOptionsObject(options)) names.check(options);
   else if (!(allowsIndex && isCount(options)))
-    throw new InvalidArgumentError(`the options are ${showValue(options)}`, {}, `pass an object such as ${example}`);
+    throw new InvalidArgumentError(
+      `the options are ${showValue(options)}`,
+      {},
+      `pass a plain object such as ${example}`,
+    );
+}
+
+/**
+ * An instance, such as a Date or a Duration, hides its state from the check of names, and would be ignored. Unlike
+ * `isPlainObject`, this accepts inherited defaults, other realms, and an AbortController for `{ signal }`.
+ */
+function isOptionsObject(options: object): boolean {
+  if (options.constructor === Object) return true;
+  const type: { name?: unknown } | undefined = Object.getPrototypeOf(options)?.constructor;
+  return type === undefined || type?.name === "Object" || options instanceof AbortController;
 }
 
 /**

@@ -83,9 +83,6 @@ export class OptionNames<Options extends object = object> {
       else if (typeof value !== "boolean" && value !== null)
         throw new InvalidArgumentError(`${name} is ${showValue(value)}`, {}, "use true or false");
     }
-    // It has no properties, and would be an expiry time that is ignored.
-    if (position === 0 && options instanceof Date)
-      throw new InvalidArgumentError(`the options of ${this.#call} are a Date`, {}, "pass an object with options");
   }
 
   #lookUp(name: string, position: number): Kind | undefined {
