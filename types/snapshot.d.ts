@@ -61,11 +61,12 @@ export interface SaveResult extends StructureCounts {
   /** The number of objects left out: those that only a process holds, which is normal, and those in `missing`. */
   skipped: number;
   /**
-   * What was left out because its data is lost, such as a collection without one of its parts: up to 1,000 names, ref
-   * strings of unnamed objects, and `channel NAME` for messages. Absent if there are none.
+   * What was left out because its data is lost, such as a collection without one of its parts, or because it holds a
+   * handle such as a Counter: up to 1,000 names, ref strings of unnamed objects, and `channel NAME` for messages. Absent
+   * if there are none.
    */
   missing?: string[];
-  /** Likewise, what was saved with a dead ref in place of a pending result, another node's object or a lost one. */
+  /** Likewise, what was saved with a dead ref in place of a pending result, another node's object, or one that was left out. */
   incomplete?: string[];
 }
 

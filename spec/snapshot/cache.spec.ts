@@ -7,6 +7,7 @@ import { SharedMap } from "../../src/collections/index.ts";
 import { SavedEntries } from "../../src/snapshot/caches/saved-entries.ts";
 import { load, save } from "../../src/snapshot/index.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
+import { until } from "../support/until.ts";
 import { snapshotPath } from "./support.ts";
 
 cleanUpAfterEach();
@@ -252,4 +253,35 @@ test("a file has no entry that was deleted by key, tag or namespace", async () =
   cache.namespace("user").clear();
   await save(cache, path.file);
   expect(["SECRET", "LIVE"].map(text => readFileSync(path.file).includes(text))).toEqual([false, true]);
+});
+
+test("a file has only live values: none that has expired, and no error", async () => {
+  using path = snapshotPath();
+  const cache = freshCache();
+  const values = (text: string) => [
+    text,
+    [text, new Uint8Array(100_000)],
+    text.repeat(20_000),
+    SharedMap.from({ text }),
+  ];
+  const tags = Array.from({ length: 20 }, (_, i) => `tag ${i}`);
+  for (const [i, value] of values("SECRET").entries()) {
+    cache.set(`expired ${i}`, value, { ttl: 1 });
+    cache.namespace("user").set(`${LONG_KEY}${i}`, value, { ttl: 1, grace: 1, tags });
+    cache.set(`by tag ${i}`, value, { tags: ["old"] });
+  }
+  for (const [i, value] of values("LIVE").entries()) {
+    cache.set(`fresh ${i}`, value, { ttl: HOUR });
+    cache.set(`stale ${i}`, value, { ttl: 1, grace: HOUR });
+    cache.set(`stale by tag ${i}`, value, { grace: HOUR, tags: ["old"] });
+  }
+  await cache.getOrSet("failed", () => Promise.reject(new Error("SECRET")), { errorTtl: HOUR }).catch(() => {});
+  cache.expireByTag("old");
+  cache.set("last", "SECRET", { ttl: 3 });
+  await until(() => !cache.has("last"));
+  expect(await save(cache, path.file)).toMatchObject({ objects: 12, skipped: 0 });
+  expect(readFileSync(path.file).includes("SECRET")).toBe(false);
+  const next = freshCache(HOUR);
+  expect(await load(next, path.file)).toMatchObject({ objects: 12, skipped: 0 });
+  expect([next.get("fresh 0"), next.entry("stale by tag 0")?.isStale]).toEqual(["LIVE", true]);
 });

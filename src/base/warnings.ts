@@ -58,11 +58,11 @@ export const WARNINGS = {
     "`load` found other values under saved names. The store's values stay, the result lists the `conflicts`, and the next save keeps the file.",
   PLASMID_SNAPSHOT_GREW: "A store or quota had to grow to load the store's own snapshot. Everything was loaded.",
   PLASMID_SNAPSHOT_INCOMPLETE:
-    "A saved value has a ref to a pending, remote or lost object. The result lists it in `incomplete`, and reading that ref after a load throws.",
+    "A saved value has a ref to a pending, remote, lost or unsaved object. The result lists it in `incomplete`, and reading that ref after a load throws.",
   PLASMID_SNAPSHOT_KEPT:
     "`save` kept the previous file under another name, because it may have data that the store lacks.",
   PLASMID_SNAPSHOT_MISSING:
-    "The store had already lost the data of a name or message. The result lists it in `missing`, all else was saved, and the previous file is kept.",
+    "A name or message had lost its data, or holds a handle such as a `Counter`. The result lists it in `missing`, and all else was saved. After a loss, the previous file is kept.",
   PLASMID_SNAPSHOT_OLD_CACHE:
     "Release 0.2 saved this cache, without its deletions by tag or namespace. All entries that it saved were loaded, as in that release.",
   PLASMID_SNAPSHOT_OVERFLOW:

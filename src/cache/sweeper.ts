@@ -10,6 +10,7 @@ import type { CachedObjects } from "../store/write/cached-objects.ts";
 import { type Entry, NO_SLOTS, unpackEntry } from "./entry.ts";
 import { EntryBytes } from "./entry-bytes.ts";
 import type { Invalidations } from "./invalidations.ts";
+import { isFailedName } from "./names.ts";
 import { Sweep } from "./stats.ts";
 
 /** In an emptier cache, dead entries are in nobody's way. */
@@ -29,6 +30,7 @@ interface Entries {
   readonly invalidations: Invalidations;
   clock(): number;
   revalidate(entry: Entry, levels: readonly number[]): boolean;
+  isServable(entry: Entry): boolean;
 }
 
 /**
@@ -101,24 +103,41 @@ export class Sweeper {
 
   /** Frees by ref, so that a new value under the same name is not affected. */
   freeDead(rows: ObjectRows): void {
-    const [entries, id] = [this.#entries, this.#id];
-    const read = () => this.#read(id);
-    for (let row = 0, at = 0; row < rows.count; row++, at += ObjectRow.size) {
-      if (rows.word(row, ObjectRow.nameBytes) === 0 || rows.bytes[at + ObjectRow.name] === STRUCTURE_MARK) continue;
-      for (let i = 0; i < REF_WORDS; i++) id[i] = rows.word(row, 4 * i);
-      // Another key's value must not fail a write, even if this process cannot decode it.
-      const entry = attempt(read);
+    const entries = this.#entries;
+    for (let row = 0; row < rows.count; row++) {
+      const entry = this.#entryAt(rows, row);
       if (entry === undefined) continue;
-      const { since, freshUntil, grace } = entry;
-      const mayBeCleared = since < this.#shared[Sweep.LAST_CLEAR]!;
-      const levels = mayBeCleared ? entries.invalidations.levelsOfName(rows.names(row).name!) : NO_SLOTS;
-      const isAlive = entries.revalidate(entry, levels);
+      const { freshUntil, grace } = entry;
+      const isAlive = this.#revalidate(entry, rows, row);
       if (isAlive && entry.freshUntil === freshUntil) continue;
-      const ref = refsOf(entries.store).borrowAt(id);
+      const ref = refsOf(entries.store).borrowAt(this.#id);
       const life = isAlive ? entry.freshUntil + grace - entries.clock() : 0;
       if (life > 0) entries.objects.expire(ref, life);
       else entries.store.free(ref);
     }
+  }
+
+  /** Whether a row is an entry without a value to serve: a deleted or expired one, or a computation's error. */
+  lacksValue(rows: ObjectRows, row: number): boolean {
+    const entry = this.#entryAt(rows, row);
+    if (entry === undefined) return false;
+    const isError = isFailedName(String.fromCharCode(rows.bytes[row * ObjectRow.size + ObjectRow.name]!));
+    return isError || !this.#revalidate(entry, rows, row) || !this.#entries.isServable(entry);
+  }
+
+  /** Leaves the row's ref in `#id`. */
+  #entryAt(rows: ObjectRows, row: number): Entry | undefined {
+    const first = rows.bytes[row * ObjectRow.size + ObjectRow.name];
+    if (rows.word(row, ObjectRow.nameBytes) === 0 || first === STRUCTURE_MARK) return undefined;
+    for (let i = 0; i < REF_WORDS; i++) this.#id[i] = rows.word(row, 4 * i);
+    // Another key's value must not fail a write, even if this process cannot decode it.
+    return attempt(() => this.#read(this.#id));
+  }
+
+  #revalidate(entry: Entry, rows: ObjectRows, row: number): boolean {
+    const mayBeCleared = entry.since < this.#shared[Sweep.LAST_CLEAR]!;
+    const levels = mayBeCleared ? this.#entries.invalidations.levelsOfName(rows.names(row).name!) : NO_SLOTS;
+    return this.#entries.revalidate(entry, levels);
   }
 
   /** Avoids a normal read, which decodes the value and protects it from eviction. */

@@ -24,6 +24,8 @@ export interface CopiedObject<K> {
 export type Containers = "none" | "one" | "many";
 
 export interface CopyTarget<K> {
+  /** Called with each stored message before its contents are copied. It may throw an error for which `isUnreadable` holds. */
+  check?(message: EncodedValue): void;
   copy(object: CopiedObject<K>): Promise<K>;
   /** Returns what a container gets in place of an object that cannot be read. */
   dead(ref: ObjectRef, containers: Containers, cause: Error): K | Promise<K>;
@@ -138,6 +140,7 @@ export class ObjectCopier<K> {
   }
 
   async #open(object: OpenObject<K>, stored: EncodedValue): Promise<void> {
+    this.#target.check?.(stored);
     // Python may write the layers of a version in place, so an object without parts can have them too.
     if (envelopeOf(stored.inband) === undefined || isPart(stored.inband)) return;
     if (this.#pruner === undefined) {

@@ -5,10 +5,9 @@ import type { Cache } from "../cache/cache.ts";
 import { unixMs } from "../runtime/process/process.ts";
 import { inspectorOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
-import { freeDeletedEntries, saveCacheState } from "./caches/saved-state.ts";
+import { entriesOf, saveCacheState } from "./caches/saved-state.ts";
 import { headerAt, placeOf, SnapshotFile, withFile } from "./file.ts";
 import type { ByteWriter } from "./format/bytes.ts";
-import { Pace } from "./format/pace.ts";
 import { canonicalPath, replaceFile } from "./format/replace-file.ts";
 import { FILE_MODE, hashOfLosses, SaveFileError, type StoreHeader } from "./format/save-format.ts";
 import { beginKeeping, finishKeeping, hasUnloaded, inspectPrevious, notLoaded, type Previous } from "./keep.ts";
@@ -69,6 +68,7 @@ export async function saveFile(owner: Store, file: string, settings: SaveSetting
     let generation = 0;
     let inspected: Previous | undefined;
     let reason: string | undefined;
+    const lost = new Set<string>();
     const write = async (writer: ByteWriter) => {
       state = await awaitLoad(owner, path, signal);
       if (state !== LoadState.NONE) mark ??= marks.use(Mark.ofPath(owner, path));
@@ -76,20 +76,18 @@ export async function saveFile(owner: Store, file: string, settings: SaveSetting
       // Other processes may know the file by another path, which has its own mark.
       const previous = headerAt(path);
       generation = 1 + Math.max(mark?.generation ?? 0, previous?.origin === id ? (previous.generation ?? 0) : 0);
-      return await writeSnapshot(owner, writer, settings, {
-        generation,
-        place: placeOf(path),
-        ...(mark && { once: true }),
-      });
+      lost.clear();
+      const header = { generation, place: placeOf(path), ...(mark && { once: true as const }) };
+      return await writeSnapshot(owner, writer, settings, header, lost);
     };
-    const beforeRename = (result: SaveResult, spare: string) => {
+    const beforeRename = (_: SaveResult, spare: string) => {
       using previous = SnapshotFile.open(path);
       // A load that begins during the save adds objects that the save has missed.
       if (stateOf(owner, path) !== state || inspected?.isLoadedNow?.()) return false;
       if (previous === undefined) return true;
       reason =
         hasUnloaded(owner, previous, inspected) ??
-        (mark?.isMismatchAt(path) ? notLoaded(owner) : isBetter(owner, previous, result.missing));
+        (mark?.isMismatchAt(path) ? notLoaded(owner) : isBetter(owner, previous, [...lost]));
       return reason === undefined || beginKeeping(path, previous, spare);
     };
     const isOwnFile = () => headerAt(path)?.origin === id;
@@ -108,15 +106,17 @@ export async function writeSnapshot(
   to: ByteWriter,
   settings: SaveSettings,
   header: Partial<StoreHeader> = { generation: 0 },
+  lost?: Set<string>,
 ): Promise<SaveResult> {
   const { onProgress } = settings;
   using store = messagesOf(owner);
-  const pace = new Pace(() => checkRunning(owner, settings));
-  for (const _ of freeDeletedEntries(store)) if (pace.isDue()) await pace.pause();
+  using entries = entriesOf(store);
   const { used, diskBytes } = store.stats();
   const saved = await saveStore(store, to, {
     header,
     structures: structureRecords,
+    skips: entries && ((rows, row) => entries.sweeper.lacksValue(rows, row)),
+    lost,
     cacheState: () => saveCacheState(store),
     onPause(objects) {
       onProgress?.({ objects, bytes: to.position, totalBytes: Math.max(to.position, used + diskBytes) });
@@ -133,7 +133,10 @@ export async function writeSnapshot(
 }
 
 export function missingText({ name }: Store, missing: readonly string[]): string {
-  return `The snapshot of "${name}" lacks ${listed(missing)}, because data was freed or lost. Put it again, or free it.`;
+  return (
+    `The snapshot of "${name}" lacks ${listed(missing)}, because data was freed or lost, or holds a handle such as a Counter. ` +
+    "Put it again, with a name in place of each handle, or free it."
+  );
 }
 
 export function listed(names: readonly string[]): string {
@@ -142,12 +145,12 @@ export function listed(names: readonly string[]): string {
 }
 
 /** The previous file is better if the store has lost data, whether this save or an earlier read detected the loss. */
-function isBetter(store: Store, file: SnapshotFile, missing: readonly string[] | undefined): string | undefined {
+function isBetter(store: Store, file: SnapshotFile, missing: readonly string[]): string | undefined {
   const { quarantinedTotal } = store.stats();
   const previous = file.header();
   const isOwn = previous?.origin === inspectorOf(store).id;
-  if (isOwn && file.hasLosses(hashOfLosses(quarantinedTotal, missing ?? []))) return undefined;
-  if (missing !== undefined) return `the new one lacks ${listed(missing)}`;
+  if (isOwn && file.hasLosses(hashOfLosses(quarantinedTotal, missing))) return undefined;
+  if (missing.length > 0) return `the new one lacks ${listed(missing)}`;
   const hasLostMore = previous?.store === store.name && quarantinedTotal > (isOwn ? (previous.lost ?? 0) : 0);
   return hasLostMore ? "damaged objects have been lost since" : undefined;
 }

@@ -7,10 +7,10 @@ import { warnOnce } from "../../base/warnings.ts";
 import { cacheNameOf, Entries } from "../../cache/entries.ts";
 import { EXPIRATIONS_NAME, expirationBytes } from "../../cache/expirations.ts";
 import { INVALIDATIONS_NAME, Invalidations, invalidationBytes, tagSlotsIn } from "../../cache/invalidations.ts";
-import { STATS_BYTES, STATS_NAME, StatsRecorder, Sweep } from "../../cache/stats.ts";
+import { STATS_BYTES, STATS_NAME, StatsRecorder } from "../../cache/stats.ts";
 import { arrayOver } from "../../native/views.ts";
 import { unixMs } from "../../runtime/process/process.ts";
-import { attachmentOf, inspectorOf, structuresOf, valuesOf } from "../../store/access.ts";
+import { attachmentOf, structuresOf, valuesOf } from "../../store/access.ts";
 import { type SharedStructure, StructureKind } from "../../store/shared/structures.ts";
 import type { Store } from "../../store/store.ts";
 import { SaveFileError } from "../format/save-format.ts";
@@ -45,25 +45,16 @@ export function saveCacheState(store: Store): SavedState | undefined {
   return state;
 }
 
-/**
- * Frees the entries that were deleted by tag or namespace, which otherwise stay until their space is needed. Yields
- * between steps.
- */
-export function* freeDeletedEntries(store: Store): Generator<void> {
+/** Opens the entries of a store that holds a cache, without running the code of their classes. */
+export function entriesOf(store: Store): Entries | undefined {
   const name = cacheNameOf(store.name);
   const table = name === undefined ? undefined : openTable(store, INVALIDATIONS_NAME, 0);
-  if (table === undefined) return;
-  const { words, stats } = clockLeadOf(store);
-  const isSwept = words[Sweep.IS_REQUESTED] === 0 && words[Sweep.CURSOR] === 0;
-  for (const open of [table, stats]) structuresOf(store).close(open);
-  if (isSwept) return;
+  if (table === undefined) return undefined;
+  structuresOf(store).close(table);
   const { segment, gc } = attachmentOf(store);
-  using entries = new Entries(name!, { directory: segment.directory, gc: gc.mode });
+  const entries = new Entries(name!, { directory: segment.directory, gc: gc.mode });
   valuesOf(entries.store).codec.decoder.disallowUserCode();
-  for (const rows of inspectorOf(entries.store).pages()) {
-    entries.sweeper.freeDead(rows);
-    yield;
-  }
+  return entries;
 }
 
 export function warnOfOldCache(): void {
@@ -122,12 +113,12 @@ export function checkState(saved: unknown): SavedState {
   throw new SaveFileError("the state of the cache in the last record is damaged");
 }
 
-function clockLeadOf(store: Store): { lead: Float64Array; words: Float64Array; stats: SharedStructure } {
+function clockLeadOf(store: Store): { lead: Float64Array; stats: SharedStructure } {
   const structures = structuresOf(store);
   const stats = structures.open(StructureKind.cache, STATS_NAME, { bytes: STATS_BYTES, isPersistent: true })!;
   const counters = new StatsRecorder(structures, stats);
   counters.close();
-  return { lead: counters.clockLead, words: counters.words, stats };
+  return { lead: counters.clockLead, stats };
 }
 
 function restoreTable(store: Store, name: string, contents: Uint8Array): void {

@@ -5,6 +5,7 @@ import { QueuedRow } from "../../native/layout.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import type { Store } from "../../store/store.ts";
 import type { StructureRecord } from "../format/save-format.ts";
+import { holdsHandle } from "../objects/handles.ts";
 import { type ChannelRecord, INLINE_BYTES, type SavedMessage } from "../records.ts";
 import { type Listing, listForSave } from "./list-channels.ts";
 
@@ -34,12 +35,14 @@ function* recordsOf(store: Store, listing: Listing, save: number): Generator<Str
   for (const queued of all) {
     const value = unlessGone(() => inlineValueOf(store, queued));
     if (value === undefined) continue;
+    const holdsHandles = value !== null && holdsHandle({ inband: value, buffers: [], references: [] });
     // A message saved as an object gets its own record, because the whole record is skipped if that object is gone.
-    if (value === null && batch.length > 0) yield flush();
+    if ((value === null || holdsHandles) && batch.length > 0) yield flush();
     const message = { ...(value && { value }), ...detailsOf(store, queued, listing.nowMs) };
     batch.push(message);
     bytes += (value?.length ?? 0) + (message.failure?.length ?? 0);
     if (value === null) yield { ...flush(), objects: [queued.refIn(store)] };
+    else if (holdsHandles) yield { ...flush(), holdsHandles };
     else if (batch.length === RECORD_MESSAGES || bytes >= RECORD_BYTES) yield flush();
   }
   yield flush(listing.hasEnded ? { ended: true } : undefined);

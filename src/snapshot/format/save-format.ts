@@ -72,6 +72,8 @@ export interface StructureRecord {
   fields: Record<string, unknown>;
   /** Saved with everything that they contain. If one of them is gone, the record is left out. */
   objects?: readonly ObjectRef[];
+  /** The record is left out and reported, because its message has the handle of a shared structure. */
+  holdsHandles?: boolean;
 }
 
 /** What a save or load has covered besides objects. */

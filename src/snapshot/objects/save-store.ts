@@ -28,6 +28,7 @@ import {
 } from "../format/save-format.ts";
 import { writeSmallRecord } from "../format/small-record.ts";
 import { countRecord } from "../records.ts";
+import { HandleError, holdsHandle, mayHoldHandle } from "./handles.ts";
 
 /** Named objects that don't fit a small record are saved in batches of this size, each sorted by slot. */
 const BATCH = 1024;
@@ -46,17 +47,22 @@ export interface SaveResult extends StructureCounts {
   /** The number of objects left out: those that only a process holds, which is normal, and those in `missing`. */
   skipped: number;
   /**
-   * What was left out because its data is lost, such as a collection without one of its parts: up to 1,000 names, ref
-   * strings of unnamed objects, and `channel NAME` for messages. Absent if there are none.
+   * What was left out because its data is lost, such as a collection without one of its parts, or because it holds a
+   * handle such as a Counter: up to 1,000 names, ref strings of unnamed objects, and `channel NAME` for messages. Absent
+   * if there are none.
    */
   missing?: string[];
-  /** Likewise, what was saved with a dead ref in place of a pending result, another node's object or a lost one. */
+  /** Likewise, what was saved with a dead ref in place of a pending result, another node's object, or one that was left out. */
   incomplete?: string[];
 }
 
 export interface SaveSettings {
   header?: Partial<StoreHeader>;
   structures?: (store: Store) => Record<"before" | "after", Iterable<StructureRecord | undefined>>;
+  /** Selects the named objects to leave out. */
+  skips?: (rows: ObjectRows, row: number) => boolean;
+  /** Receives the part of `missing` that is lost data, which an earlier file may still have. */
+  lost?: Set<string>;
   /** Called after the last object. Returns `EndHeader.cache`. */
   cacheState?: () => unknown;
   /** Called between slices. It may throw to stop the save. */
@@ -80,24 +86,25 @@ export async function saveStore(store: Store, to: ByteWriter, settings: SaveSett
   const { left, hasUnnamedRoots } = await saver.survey();
   const { before = [], after = [] } = settings.structures?.(store) ?? {};
   await saver.saveStructures(before);
-  await saver.saveNamed();
+  await saver.saveNamed(settings.skips);
   if (hasUnnamedRoots) await saver.saveUnnamed();
   await saver.saveStructures(after);
   const cache = settings.cacheState?.();
-  const { missing, incomplete } = saver;
+  const { incomplete } = saver;
+  const missing = [...saver.lost.union(saver.withHandles)].slice(0, MAX_REPORTED_NAMES);
   const lost = store.stats().quarantinedTotal;
   await saver.record({
     objects: saver.count,
     ...(cache !== undefined && { cache }),
-    ...(lost + missing.size > 0 && { losses: hashOfLosses(lost, missing) }),
+    ...(lost + saver.lost.size > 0 && { losses: hashOfLosses(lost, saver.lost) }),
   });
   await to.flush();
   return {
     objects: saver.count - saver.deadRefs,
     bytes: to.position,
-    skipped: left + missing.size,
+    skipped: left + missing.length,
     ...saver.structureCounts,
-    ...(missing.size > 0 && { missing: [...missing] }),
+    ...(missing.length > 0 && { missing }),
     ...(incomplete.size > 0 && { incomplete: [...incomplete] }),
   };
 }
@@ -123,7 +130,8 @@ class Saver {
   count = 0;
   deadRefs = 0;
   readonly structureCounts: StructureCounts = {};
-  readonly missing = new Set<string>();
+  readonly lost: Set<string>;
+  readonly withHandles = new Set<string>();
   readonly incomplete = new Set<string>();
   readonly #store: Store;
   readonly #to: ByteWriter;
@@ -138,7 +146,8 @@ class Saver {
   /** The named ones among the contained roots. A name must not be written twice, even if it is rebound meanwhile. */
   readonly #containedByName = new Map<string, { id: string; isWritten: boolean }>();
 
-  constructor(store: Store, to: ByteWriter, { onPause }: SaveSettings) {
+  constructor(store: Store, to: ByteWriter, { onPause, lost = new Set() }: SaveSettings) {
+    this.lost = lost;
     this.#store = store;
     this.#to = to;
     this.#quarantined = store.stats().quarantinedTotal;
@@ -149,11 +158,14 @@ class Saver {
       store,
       { sharesParts: true, pause: () => (this.#pace.isDue(STEPS_PER_MERGE_STEP) ? this.#pace.pause() : undefined) },
       {
+        check(message) {
+          if (holdsHandle(message)) throw new HandleError("the value holds a handle");
+        },
         copy: object => this.#write(object),
         dead: (ref, containers, cause) => {
           this.deadRefs++;
           // Unlike a pending or remote object, the previous file may have this one, and must then be kept.
-          if (cause instanceof SpillError && this.missing.size < MAX_REPORTED_NAMES) this.missing.add(String(ref));
+          if (cause instanceof SpillError && this.lost.size < MAX_REPORTED_NAMES) this.lost.add(String(ref));
           return this.#writeObject(sharingOf(containers), { inband: deadMessageOf(ref), buffers: [], references: [] });
         },
         isShared: ref => this.#bindings.has(idText(ref)) || (inspectorOf(store).objectInfo(ref)?.contained ?? 0) > 1,
@@ -183,11 +195,12 @@ class Saver {
   }
 
   /** Scans by name, because a scan by slot would miss a name that moves to a slot which it has passed. */
-  async saveNamed(): Promise<void> {
+  async saveNamed(skips: SaveSettings["skips"]): Promise<void> {
     const batch: Root[] = [];
     for (const rows of inspectorOf(this.#store).pages({ flags: ScanFlag.BY_NAME })) {
       for (let row = 0; row < rows.count; row++) {
         if (this.#needsFlush) await this.#to.flush();
+        if (skips?.(rows, row)) continue;
         const root = this.#trySmall(rows, row) ? undefined : this.#rootAt(rows, row);
         if (root !== undefined) batch.push(root);
       }
@@ -247,7 +260,7 @@ class Saver {
       while (root !== undefined) {
         if (contained !== undefined && contained.id !== idText(root.ref)) this.#bindings.delete(contained.id);
         root = (await this.#saveRoot(root)) ? undefined : this.#successorOf(name, root.ref);
-        if (root !== undefined) this.missing.delete(name);
+        if (root !== undefined) for (const names of [this.lost, this.withHandles]) names.delete(name);
       }
       if (this.#pace.isDue()) await this.#pace.pause();
     }
@@ -273,7 +286,7 @@ class Saver {
     const { byRef, counts } = structuresOf(this.#store).segment;
     const length = byRef.peek(ref);
     if (length < 0 || length === DATA_BYTES || counts[Exchange.buffers / 4] !== 0) return false;
-    if (formatOf(this.#data, 0, length) > FORMAT_VERSION) return false;
+    if (formatOf(this.#data, 0, length) > FORMAT_VERSION || mayHoldHandle(this.#data, length)) return false;
     const flags = rows.word(row, ObjectRow.mine);
     const pin = flags & Mine.PINNED_BY_NAME ? ItemFlag.PIN_NAME : flags & Mine.PINNED ? ItemFlag.PIN : 0;
     this.#to.used = writeSmallRecord(this.#to.buffer, this.#to.used, name, pin, {
@@ -297,10 +310,15 @@ class Saver {
     return (await this.#copy(ref, binding.name ?? String(ref), copyRoot)) !== undefined;
   }
 
-  async #saveStructure({ fields, objects = [] }: StructureRecord): Promise<boolean> {
+  async #saveStructure({ fields, objects = [], holdsHandles }: StructureRecord): Promise<boolean> {
+    const label = `${fields.type} ${fields.name}`;
+    if (holdsHandles) {
+      this.withHandles.add(label);
+      return false;
+    }
     const contains: number[] = [];
     for (const ref of objects) {
-      const number = await this.#copy(ref, `${fields.type} ${fields.name}`);
+      const number = await this.#copy(ref, label);
       if (number === undefined) return false;
       contains.push(number);
     }
@@ -322,7 +340,8 @@ class Saver {
       return key;
     } catch (error) {
       if (!isUnreadable(this.#store, error)) throw error;
-      if (this.#isMissing(held) && this.missing.size < MAX_REPORTED_NAMES) this.missing.add(label);
+      const names = error instanceof HandleError ? this.withHandles : this.lost;
+      if (this.#isMissing(held) && names.size < MAX_REPORTED_NAMES) names.add(label);
       return undefined;
     }
   }
