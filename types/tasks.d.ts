@@ -82,15 +82,16 @@ export declare class Actor<C extends ActorType> {
 
 /**
  * Limits for the calls of an actor. A call that exceeds one fails with a TaskCancelledError at once. If it is queued it
- * never runs, and if it is running its `taskContext().signal` is aborted. The actor is never killed.
+ * never runs, and if it is running its `taskContext().signal` is aborted. Only an actor of an `idempotent` group is killed
+ * if it ignores a timeout.
  */
 export interface ActorCallOptions {
   /**
-   * Maximum time for each call, including its wait behind other calls: milliseconds, or a string like `"5s"`. Default:
-   * no limit.
+   * Maximum time for each call, including its wait behind other calls: milliseconds, or a string like `"5s"`. In a
+   * map, only the item's own run counts. Default: no limit.
    */
   timeout?: Duration;
-  /** Cancels the calls when it is aborted. No default. */
+  /** Cancels the calls when it is aborted. Its reason is the `cause` of their errors. No default. */
   signal?: AbortSignal;
 }
 
@@ -130,8 +131,9 @@ export interface ActorGroupOptions<A extends unknown[] = unknown[]> extends Omit
   /** The number of actors, from 1 to 1,000. No default. */
   size: number;
   /**
-   * The methods are safe to run twice, so a call whose actor dies runs again on another one, at most twice. Default:
-   * false, and such a call fails with ActorDiedError.
+   * The methods are safe to run twice, so a call whose actor dies runs again, alone, at most twice. An actor that ignores
+   * a timeout is killed and restarted, and a result that is lost with a node is computed again. Default: false, and such a
+   * call fails with ActorDiedError.
    */
   idempotent?: boolean;
 }
@@ -615,7 +617,7 @@ export declare class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T
    */
   get done(): ObjectRef<number>;
   /**
-   * Yields a ref to each value.
+   * Yields a ref to each value. Closing the iterator cancels the generator at once, also before its next value.
    *
    * @throws TaskError or another task error, after the preceding values; InvalidArgumentError for a second reader.
    */

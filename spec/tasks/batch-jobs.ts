@@ -13,6 +13,10 @@ export interface Step {
   readonly gate?: string;
   /** Blocks the thread meanwhile, and so ignores a cancellation. */
   readonly blocks?: boolean;
+  /** Waits for the gate without blocking, and ignores a cancellation. */
+  readonly isDeaf?: boolean;
+  /** Then sleeps for this long. */
+  readonly ms?: number;
   readonly fails?: boolean;
   /** Kills the process, unless the log has more lines than this. */
   readonly deaths?: number;
@@ -21,15 +25,16 @@ export interface Step {
 export const linesIn = (file: string): string[] =>
   existsSync(file) ? readFileSync(file, "utf8").split("\n").filter(Boolean) : [];
 
-async function perform({ value, log, gate, blocks, fails, deaths = 0 }: Step): Promise<number> {
+async function perform({ value, log, gate, blocks, isDeaf, ms, fails, deaths = 0 }: Step): Promise<number> {
   const { signal } = taskContext()!;
   if (log !== undefined) appendFileSync(log, `${process.pid}\n`);
   while (gate !== undefined && !existsSync(gate)) {
-    if (signal.aborted) appendFileSync(log!, "cancelled\n");
-    signal.throwIfAborted();
+    if (signal.aborted && !isDeaf) appendFileSync(log!, "cancelled\n");
+    if (!isDeaf) signal.throwIfAborted();
     if (blocks) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
     else await sleep(5);
   }
+  if (ms !== undefined) await sleep(ms);
   if (deaths > 0 && linesIn(log!).length <= deaths) process.kill(process.pid, "SIGKILL");
   if (fails) throw new RangeError(`no ${value}`);
   return value;
@@ -44,6 +49,9 @@ export const count = task(import.meta, "count", tally);
 export const batch = task(import.meta, "batch", (i: number, bytes: number) => new Uint8Array(bytes).fill(i));
 export const batches = task(import.meta, "batches", function* (length: number, bytes: number) {
   for (let i = 0; i < length; i++) yield batch.run(i, bytes);
+});
+export const upTo = task(import.meta, "upTo", function* (count: number) {
+  for (let i = 0; i < count; i++) yield i;
 });
 export const lastByte = task(import.meta, "lastByte", (bytes: Uint8Array) => bytes.at(-1)!);
 export const unencodable = task(import.meta, "unencodable", (is: boolean): unknown => (is ? new WeakMap() : 0));
@@ -63,6 +71,10 @@ export class Scorer {
   count = tally;
   lastByte = lastByte.run;
   batch = batch.run;
+
+  async filled(step: Step, bytes: number): Promise<Uint8Array> {
+    return new Uint8Array(bytes).fill(await perform(step));
+  }
 
   place(): { pid: number; node: string | undefined; gpus: readonly number[] | undefined } {
     const { node, resources } = taskContext()!;

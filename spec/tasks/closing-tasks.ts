@@ -80,6 +80,11 @@ export const failsOrHangs = task(import.meta, "failsOrHangs", async (i: number, 
   if (i > 3) await untilAborted();
 });
 
+export const abortable = task(import.meta, "abortable", async (_input?: unknown) => {
+  await untilAborted();
+  taskContext()!.signal.throwIfAborted();
+});
+
 class Clerk {
   fail(): void {
     fail();

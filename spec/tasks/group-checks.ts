@@ -2,8 +2,9 @@
 import { expect, test } from "bun:test";
 import { rmSync, writeFileSync } from "node:fs";
 import { Actor, ActorDiedError, type PoolClient, TaskCancelledError } from "../../src/tasks/index.ts";
+import { isActorGone } from "../../src/tasks/protocol/failure.ts";
 import { until } from "../support/until.ts";
-import { linesIn, Model } from "./batch-jobs.ts";
+import { linesIn, Model, type Step } from "./batch-jobs.ts";
 import { errorOf } from "./pool-kinds.ts";
 
 const range = (length: number) => Array.from({ length }, (_, i) => i);
@@ -67,6 +68,64 @@ export function testGroups(poolOf: () => PoolClient, newFile: () => string, plac
     expect(await group.step({ value: 2 })).toBe(2);
   }, 60_000);
 
+  test("a call that kills its actor fails alone, although others ran beside it", async () => {
+    await using group = await create({ concurrency: 4, restarts: Infinity, idempotent: true });
+    const [log, bad, gate] = [newFile(), newFile(), newFile()];
+    const steps = range(12).map(value =>
+      value === 2 ? { value, log: bad, gate, deaths: Infinity } : { value, log, gate, ms: 50 },
+    );
+    const outcomes = Promise.all(steps.map(step => group.step(step).catch(error => error.name)));
+    await until(() => linesIn(log).length === 7 && linesIn(bad).length === 1);
+    writeFileSync(gate, "");
+    expect(await outcomes).toEqual(steps.map(({ value }) => (value === 2 ? "ActorDiedError" : value)));
+    expect(linesIn(bad)).toHaveLength(3);
+  }, 60_000);
+
+  test("an idempotent group replaces the actors that ignore a timeout, without using a restart", async () => {
+    await using group = await create({ idempotent: true });
+    const pids = () => Promise.all([...group].map(async actor => (await actor.place()).pid));
+    const [before, log, gate] = [await pids(), newFile(), newFile()];
+    const { step, call } = group.with({ timeout: 1000 });
+    const stuck = [
+      step({ value: 0, log, gate, blocks: true }),
+      poolOf().map(call.step, [{ value: 0, log, gate, isDeaf: true }]),
+    ];
+    for (const error of await Promise.all(stuck.map(errorOf))) expect(error.message).toContain("longer than 1000 ms");
+    expect(
+      await poolOf().map(
+        call.step,
+        range(6).map(value => ({ value })),
+      ),
+    ).toEqual(range(6));
+    await until(async () => (await pids().catch(() => before)).every(pid => !before.includes(pid)));
+    expect(linesIn(log)).toHaveLength(2);
+  }, 60_000);
+
+  test("an item that blocks its actor times out alone, although others ran beside it", async () => {
+    await using group = await create({ size: 1, concurrency: 3, idempotent: true });
+    const [log, gate, never] = [newFile(), newFile(), newFile()];
+    const map = (step: Step) => poolOf().map(group.with({ timeout: 1000 }).call.step, [step]);
+    const good = [1, 2].map(value => map({ value, log, gate }));
+    await until(() => linesIn(log).length === 2);
+    const bad = errorOf(map({ value: 0, log, gate: never, blocks: true }));
+    await until(() => linesIn(log).length === 3);
+    writeFileSync(gate, "");
+    expect([await Promise.all(good), await bad]).toEqual([[[1], [2]], expect.any(TaskCancelledError)]);
+  }, 60_000);
+
+  test("in a map, only an item's own run counts toward the timeout, and other actors are never killed", async () => {
+    await using group = await create({ size: 1 });
+    const [log, gate] = [newFile(), newFile()];
+    const steps = range(3).map(value => ({ value }));
+    const blocker = poolOf().map(group.with({ timeout: 100 }).call.step, [{ value: 0, log, gate, blocks: true }]);
+    expect((await errorOf(blocker)).message).toContain("longer than 100 ms");
+    const maps = [group, ...group].map(one => poolOf().map(one.with({ timeout: 1000 }).call.step, steps));
+    await Bun.sleep(1300);
+    writeFileSync(gate, "");
+    expect(await Promise.all(maps)).toEqual([range(3), range(3)]);
+    expect(String((await group.place()).pid)).toBe(linesIn(log)[0]!);
+  }, 60_000);
+
   test("a group runs other calls at most once, and works while an actor lives", async () => {
     await using group = await create();
     const [log, bad] = [newFile(), newFile()];
@@ -75,11 +134,12 @@ export function testGroups(poolOf: () => PoolClient, newFile: () => string, plac
     await Promise.all(calls(50));
     const [killed, others] = [kill(), calls(50)];
     expect(await Promise.all(others)).toEqual(range(50));
-    expect(await killed).toBeInstanceOf(ActorDiedError);
+    expect([await killed, isActorGone(await killed)]).toEqual([expect.any(ActorDiedError), false]);
     expect([linesIn(bad).length, linesIn(log).length]).toEqual([1, 100]);
     for (const error of await Promise.all([kill(), ...calls(5).map(errorOf)]))
       expect(error).toBeInstanceOf(ActorDiedError);
-    expect(await errorOf(group.place())).toBeInstanceOf(ActorDiedError);
+    const refusal = await errorOf(group.place());
+    expect([refusal, isActorGone(refusal)]).toEqual([expect.any(ActorDiedError), true]);
     expect(await Actor.list()).toEqual([]);
   }, 60_000);
 }

@@ -1,21 +1,76 @@
 /** The tests of generator methods, which run on each kind of pool and on each route through a cluster. */
 import { expect, test } from "bun:test";
+import { join } from "node:path";
+import { Readable } from "node:stream";
 import {
   ActorDiedError,
   type ActorOptions,
   type ActorProxy,
+  Pool,
   type PoolClient,
   RefStream,
   TaskCancelledError,
   TaskError,
 } from "../../src/tasks/index.ts";
+import { temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
+import { linesIn } from "./batch-jobs.ts";
 import { errorOf } from "./pool-kinds.ts";
 import { callTokens, drain, type Tokenizer, valuesOf } from "./streaming-actors.ts";
 
 type Create = (options?: ActorOptions<[]>) => Promise<ActorProxy<Tokenizer>>;
 
 const range = (length: number) => Array.from({ length }, (_, i) => i);
+
+/** Checks a generator like `Tokenizer.stallsAfter`, of which only one runs at a time. */
+export async function checkClosing(start: (count: number, log: string) => RefStream<number>): Promise<void> {
+  using folder = temporaryFolder("closing");
+  const closers: [number, (stream: RefStream<number>, waits: () => Promise<unknown>) => Promise<unknown>][] = [
+    [0, (stream, waits) => waits().then(() => Readable.from(stream).destroy())],
+    [
+      3,
+      (stream, waits) =>
+        waits().then(() =>
+          Readable.from(stream)
+            .on("error", () => {})
+            .destroy(new Error("gone")),
+        ),
+    ],
+    ...[0, 1, 20].map((count): (typeof closers)[number] => [
+      count,
+      async (stream, waits) => {
+        const iterator = stream[Symbol.asyncIterator]();
+        for (const _ of range(count)) await iterator.next();
+        const pending = iterator.next();
+        await waits();
+        expect([(await iterator.return()).done, (await pending).done]).toEqual([true, true]);
+      },
+    ]),
+    [
+      2,
+      async (stream, waits) => {
+        for await (const _ of stream) if (await waits().then(() => true)) break;
+        expect(await Pool.current.get(stream.done)).toBe(2);
+      },
+    ],
+  ];
+  // Held, so that no garbage collection cancels them.
+  const streams: RefStream<number>[] = [];
+  for (const [i, [count, close]] of closers.entries()) {
+    const [log, queuedLog] = [join(folder.path, `${i}`), join(folder.path, `queued-${i}`)];
+    const waits = () => until(() => linesIn(log).includes("waits"));
+    const stream = start(count, log);
+    await until(() => linesIn(log).length > 0);
+    const queued = start(0, queuedLog);
+    streams.push(stream, queued);
+    await queued[Symbol.asyncIterator]().return();
+    expect(await errorOf(Pool.current.get(queued.done))).toBeInstanceOf(TaskCancelledError);
+    await close(stream, waits);
+    await until(() => linesIn(log).includes("closed"));
+    expect(linesIn(queuedLog)).toEqual([]);
+  }
+  await Promise.allSettled(streams.map(({ done }) => Pool.current.get(done)));
+}
 
 export function testGeneratorMethods(pool: () => PoolClient, create: Create): void {
   test("a generator method returns a stream, which a task can read too", async () => {
@@ -66,6 +121,11 @@ export function testGeneratorMethods(pool: () => PoolClient, create: Create): vo
       expect(await read).toBeInstanceOf(TaskCancelledError);
     expect((await errorOf(valuesOf(model.with({ timeout: 50 }).stalls()))).message).toContain("longer than 50 ms");
     expect((await model.state()).produced).toBe(0);
+  }, 60_000);
+
+  test("closing its stream cancels it at once, whether it is queued, unread or busy", async () => {
+    await using model = await create();
+    await checkClosing((count, log) => model.stallsAfter(count, log));
   }, 60_000);
 
   test("a signal or a crash ends a stream that is stuck", async () => {

@@ -1,4 +1,5 @@
 /** An actor with generator methods. */
+import { appendFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RefStream } from "../../src/tasks/index.ts";
 import { actor, Pool, task, taskContext } from "./package.ts";
@@ -31,6 +32,17 @@ export class Tokenizer extends Base {
     yield 0;
     await sleep(2 ** 30, undefined, ignoresSignal ? {} : { signal: taskContext()!.signal });
   }
+  /** Yields `count` values, and then waits until the call is cancelled. */
+  async *stallsAfter(count: number, log: string): AsyncGenerator<number> {
+    appendFileSync(log, "started\n");
+    for (let i = 0; i < count; i++) yield i;
+    try {
+      appendFileSync(log, "waits\n");
+      await sleep(2 ** 30, undefined, { signal: taskContext()!.signal });
+    } finally {
+      appendFileSync(log, "closed\n");
+    }
+  }
   disguised(): Iterable<number> {
     return [1].values();
   }
@@ -46,6 +58,7 @@ export async function valuesOf<T>(stream: RefStream<T>, into: T[] = [], pool = P
   return into;
 }
 
+export const stallsAfter = task(import.meta, "stallsAfter", Tokenizer.prototype.stallsAfter);
 export const drain = task(import.meta, "drain", (stream: RefStream<unknown>) => valuesOf(stream));
 export const callTokens = task(import.meta, "callTokens", (model: { tokens(count: number): RefStream<unknown> }) =>
   valuesOf(model.tokens(3)),

@@ -74,7 +74,7 @@ export const WARNINGS = {
   PLASMID_STALE_VALUE:
     "`plasmid get` has returned a cache's value that is past its `ttl`, but that the cache still serves while it is refreshed.",
   PLASMID_STALLED:
-    "Queued tasks cannot start, because the running ones wait for something that the pool cannot see. Or an actor's calls may be waiting for each other, or for a stream's reader. They stay queued.",
+    "Queued tasks cannot start, because the running ones wait for something that the pool cannot see. Or an actor's calls may be waiting for each other, for a stream's reader, or for a call that ignores its timeout. They stay queued.",
   PLASMID_STORE_RECREATED:
     "A pool's server has recreated its store. `pool.store` is the new one, and calls with refs of the old one fail.",
   PLASMID_UNDECODABLE: "This process cannot decode a cached value, so its reads are misses. `update` throws instead.",

@@ -40,8 +40,8 @@ export interface RefWatcher {
   onUse(): void;
   /** The ref is about to be released. */
   onDispose(): void;
-  /** Learns of the waits that fail, if the ref is their first target with a watcher. */
-  readonly failures: { note(error: unknown): unknown; watch<T>(wait: Promise<T>): Promise<T> };
+  /** A wait for `targets`, of which the ref is the first with a watcher, has failed. */
+  onFailedWait(targets: readonly unknown[], error: unknown): void;
 }
 
 /** The first watcher among these targets. */

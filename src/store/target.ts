@@ -35,12 +35,12 @@ export function areRefs(targets: readonly Target[]): targets is readonly ObjectR
 
 /** Passes a `get` through the watcher of its targets, if they have one. */
 export function watched<T>(targets: readonly unknown[], read: Promise<T>): Promise<T> {
-  return watcherOf(targets)?.failures.watch(read) ?? read;
+  return watcherOf(targets) === undefined ? read : read.catch(error => Promise.reject(failedWait(targets, error)));
 }
 
 /** Reports a failed wait to the watcher of its targets, and returns its error. */
 export function failedWait(targets: readonly unknown[], error: unknown): unknown {
-  watcherOf(targets)?.failures.note(error);
+  watcherOf(targets)?.onFailedWait(targets, error);
   return error;
 }
 

@@ -104,3 +104,40 @@ test.skipIf(withoutDirectory)(
   },
   60_000,
 );
+
+test.skipIf(withoutDirectory)(
+  "an idempotent group computes the results again that are lost with a node, also for a caller on another",
+  async () => {
+    await using cluster = await TestCluster.start(2, OPTIONS, { timeouts: FAST_DEATH });
+    const gpuOptions = [...OPTIONS, "--resources", "gpu=1"];
+    for (const _ of range(2)) await cluster.add(gpuOptions);
+    await cluster.untilComplete();
+    await using other = await Pool.connect("main", { directory: cluster.nodes[1]!.folder.path });
+    await using pool = await Pool.connect("main", { directory: cluster.nodes[0]!.folder.path });
+    await using group = await Model.createGroup({ size: 2, idempotent: true, ...GPU });
+    using sent = pool.store.put(group);
+    const copy = (await other.get(other.store.parse(String(sent)))) as typeof group;
+    const [log, gate] = ["log", "gate"].map(name => join(cluster.nodes[0]!.folder.path, name)) as [string, string];
+    using held = new DisposableStack();
+    // In each pair, the calls run at the same time, and so on different nodes.
+    const pairOf = async (one: typeof group, store: typeof pool.store, at: number) => {
+      const inputs = [at, at + 1].map(value => store.put({ value, log: `${log}${at}`, gate: `${gate}${at}` }));
+      const refs = inputs.map(input => one.call.filled(input, 100_000));
+      // The group's node retains its own inputs.
+      for (const input of inputs)
+        if (store === pool.store) input[Symbol.dispose]();
+        else held.use(input);
+      await until(() => linesIn(`${log}${at}`).length === 2);
+      writeFileSync(`${gate}${at}`, "");
+      await until(() => [pool, other].every(each => each.progress().running + each.progress().waiting === 0));
+      return refs;
+    };
+    const own = await pairOf(group, pool.store, 0);
+    const foreign = await pairOf(copy, other.store, 2);
+    await cluster.nodes[3]!.kill();
+    expect((await other.get(foreign)).map(bytes => bytes.at(-1))).toEqual([2, 3]);
+    expect(await Promise.all(own.map(ref => group.lastByte(ref)))).toEqual([0, 1]);
+    expect(linesIn(`${log}0`)).toHaveLength(3);
+  },
+  60_000,
+);

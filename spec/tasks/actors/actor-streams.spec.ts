@@ -1,12 +1,26 @@
 import { expect, test } from "bun:test";
+import { pendingOf } from "../../../src/store/access.ts";
 import { ActorDiedError, Pool } from "../../../src/tasks/index.ts";
 import { TestFolder } from "../../server/serve.ts";
 import { errorOf, onEachPool } from "../pool-kinds.ts";
-import { testGeneratorMethods } from "../stream-checks.ts";
-import { Tokens, valuesOf } from "../streaming-actors.ts";
+import { checkClosing, testGeneratorMethods } from "../stream-checks.ts";
+import { stallsAfter, Tokens, valuesOf } from "../streaming-actors.ts";
 
 onEachPool((pool, kind) => {
   testGeneratorMethods(pool, options => Tokens.create(options));
+
+  test("closing the stream of a group's generator cancels it at once", async () => {
+    await using group = await Tokens.createGroup({ size: 1 });
+    await checkClosing((count, log) => group.stallsAfter(count, log));
+  }, 60_000);
+
+  test("closing the stream of a generator task cancels it at once", async () => {
+    // Without workers, a generator takes no slot.
+    const gate = kind === "a pool without workers" ? pendingOf(pool().store).promise() : undefined;
+    let calls = 0;
+    await checkClosing((count, log) => stallsAfter.submit(calls++ % 2 === 1 && gate ? (gate as never) : count, log));
+  }, 60_000);
+
   if (kind !== "a pool") return;
 
   test("a queued generator runs after a restart", async () => {

@@ -40,7 +40,7 @@ onEachPool((poolOf, kind) => {
   if (kind === "a pool without workers") return;
 
   test.each(["its calls", "calls of its actors", "a map"])(
-    "an error of %s leaves the block of a group as itself",
+    "an error of %s leaves the block of a group as itself, once the others are cancelled",
     async how => {
       const steps = range(20).map(value => ({
         value,
@@ -49,7 +49,10 @@ onEachPool((poolOf, kind) => {
       const block = async () => {
         await using group = await Model.createGroup({ size: 2 });
         if (how === "a map") await Array.fromAsync(poolOf().mapIterable(group.call.step, steps));
-        await Promise.all(steps.map((one, i) => (how === "its calls" ? group : [...group][i % 2]!).step(one)));
+        const controller = new AbortController();
+        const actorOf = (i: number) =>
+          (how === "its calls" ? group : [...group][i % 2]!).with({ signal: controller.signal });
+        await Promise.all(steps.map((one, i) => actorOf(i).step(one))).finally(() => controller.abort());
       };
       expect(await errorOf(block())).toBeInstanceOf(TaskError);
       expect(await Actor.list()).toEqual([]);

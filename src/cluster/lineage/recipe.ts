@@ -24,6 +24,8 @@ export interface Recipe extends Derivation {
   /** The indexes of the inputs that are arguments themselves, rather than inside one. */
   readonly needs: readonly number[];
   readonly near: string | undefined;
+  /** Set if `task` is a method of the group with this number. */
+  group?: number | undefined;
 }
 
 const isBytes = is.instanceOf(Uint8Array);
@@ -48,6 +50,7 @@ export const isRecipe = is.where(
     refs: is.array(isRefString),
     needs: is.array(is.count),
     near: is.optional(isRefString),
+    group: is.optional(is.count),
   }),
   ({ inputs, refs, needs }) => refs.length === inputs.length && needs.every(index => index < inputs.length),
 );
@@ -108,7 +111,9 @@ function withList(call: TaskCall, { inband, buffers, references }: EncodedValue,
 }
 
 /** The indexes of the inputs that the task is sure to read: its arguments, and its function if that is stored. */
-export function directInputsOf({ needs, code }: Recipe): readonly number[] {
+export function directInputsOf({ needs, code, group, inputs }: Recipe): readonly number[] {
+  // An actor's call lists only the arguments that are pending.
+  if (group !== undefined) return [...inputs.keys()];
   return code ? [0, ...needs] : needs;
 }
 

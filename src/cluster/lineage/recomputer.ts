@@ -209,10 +209,15 @@ export class Recomputer {
     const results: ObjectRef[] = [];
     let noCode: string | undefined;
     const onNoCode = (reason: string) => (noCode = reason);
+    let called: Promise<void> | undefined;
     try {
       if (this.#isStopped) return;
       await gate.retry(store => {
         for (const id of recipe.results.slice(results.length)) results.push(this.#takeOver(store, id, run, homes));
+        if (recipe.group !== undefined) {
+          called = this.#callGroup(recipe, args, results[0]!);
+          return;
+        }
         // The host releases the refs that it gets.
         const given = results.map(ref => refsOf(store).hold(ref));
         host.submit(callOf(store, recipe, { args, results: given, inputs, near, onNoCode }), this.#client);
@@ -220,7 +225,7 @@ export class Recomputer {
       this.#release(inputs);
       this.count++;
       log("recomputing a lost result", { task: withoutFingerprints(task), losses: recipe.losses });
-      await host.scheduler.ended(results[0]!);
+      await (called ?? host.scheduler.ended(results[0]!));
       if (noCode !== undefined) {
         records.graph.refuse(entry, { cause: "failed", task, detail: `its code has changed. ${noCode}` });
         return;
@@ -236,6 +241,14 @@ export class Recomputer {
       freeArguments(store, args);
       inNextTurn(() => this.#release([args, ...results, ...(near === undefined ? [] : [near])]));
     }
+  }
+
+  #callGroup({ group: number, task: method }: Recipe, args: ObjectRef, result: ObjectRef): Promise<void> {
+    const group = this.#deps.host.actorRegistry.groupOf(number!);
+    if (group === undefined || group.ended !== undefined) throw new Error("its group has stopped");
+    return new Promise(resolve =>
+      group.call({ method, args, result, caller: "lineage", onEnd: () => resolve() }, true),
+    );
   }
 
   // Returns a pending result for the task to fulfil, and records in `homes` where it was expected from. If the result

@@ -6,7 +6,7 @@ import type { Store } from "../../store/store.ts";
 import type { ServedCode } from "../../tasks/code/served-code.ts";
 import type { CallObserver } from "../../tasks/host/placement.ts";
 import { isResubmittable } from "../../tasks/protocol/messages.ts";
-import type { TaskCall } from "../../tasks/protocol/task-call.ts";
+import type { MethodCall, TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";
 import type { EventLog } from "../directory/membership-log.ts";
 import type { NodeService } from "../node-service.ts";
@@ -23,6 +23,9 @@ const RETAINED_SHARE = 1 / 16;
 /** A sweep checks this many entries, plus `SWEEP_FACTOR` for each that is new, so that it keeps up with any load. */
 const MIN_SWEPT = 2048;
 const SWEEP_FACTOR = 2;
+
+/** A group's result is recomputed as often as that of an idempotent task by default. */
+const GROUP_OPTIONS = { idempotent: true, retries: 3 };
 
 export interface LineageDeps {
   readonly node: NodeService;
@@ -63,6 +66,8 @@ export class Records implements CallObserver {
       log(event, { reason: String(reason) }),
     );
     for (const recipe of this.journal.read()) {
+      // A group ends with its server.
+      if (recipe.group !== undefined) continue;
       // Release 0.3 recorded no version. The present one is the best guess, and guards against later edits.
       if (!recipe.code && recipe.file === undefined) recipe.version ??= code.currentVersionOf(recipe.module);
       this.#add(recipe);
@@ -78,7 +83,7 @@ export class Records implements CallObserver {
   }
 
   // The call is copied now, because its argument list may be spilled or freed by the time it ends.
-  onSubmit(call: TaskCall): void {
+  onSubmit(call: TaskCall, group?: number): void {
     if (!isResubmittable(call.options) || call.stream || this.#isStopped) return;
     const { task } = call;
     try {
@@ -86,6 +91,7 @@ export class Records implements CallObserver {
       if (recipe === undefined) {
         this.#exclude(call.results, { cause: "dropped", task });
       } else {
+        if (group !== undefined) recipe.group = group;
         this.#add(recipe);
         this.journal.add(recipe);
       }
@@ -120,6 +126,16 @@ export class Records implements CallObserver {
       const origins = results.values().map(result => refsOf(store).originOf(result));
       this.graph.finish(entry, origins.find(origin => origin?.isHere === undefined)?.node ?? this.#deps.node.number);
     });
+  }
+
+  onGroupCall(group: number, { method, args, result, first }: MethodCall): void {
+    if (first === undefined)
+      this.onSubmit({ task: method, module: "", args, results: [result], options: GROUP_OPTIONS }, group);
+  }
+
+  onGroupCallEnd({ result }: MethodCall): void {
+    const entry = this.graph.entryOf(idText(result));
+    if (entry !== undefined) this.finish(entry, [result]);
   }
 
   onActorCall(method: string, result: ObjectRef): void {

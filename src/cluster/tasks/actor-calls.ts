@@ -190,7 +190,7 @@ export class ActorCalls {
     rejectResults(
       this.#deps.store,
       resultsOf(call),
-      new Failure({ kind: "actor", message, task: call.method, pid: 0 }),
+      new Failure({ kind: "actor", message, task: call.method, pid: 0, isFinal: true }),
     );
     this.#end(call, true);
   }

@@ -132,7 +132,9 @@ export class GuestActor implements ActorJob {
       return true;
     };
     this.#results.set(number, result);
-    actor.call({ method, args, result, first, caller, needs, onEnd, loan: sent.loan && { ...sent.loan, takeBack } });
+    const onExpired = (timeoutMs: number) => this.#report({ expired: { number, timeoutMs } });
+    const loan = sent.loan && { ...sent.loan, takeBack };
+    actor.call({ method, args, result, first, caller, needs, onEnd, onExpired, loan });
   }
 
   async #onExit(exit: ActorExit): Promise<void> {

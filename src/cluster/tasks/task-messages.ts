@@ -99,6 +99,7 @@ const isSentCommand = is.object({
 /**
  * Either a `status`, or the number of a call that has ended: with its `results`, or with an `error` if it never ran.
  * Before that, a generator is reported as `yielded`, with its first cell. A group's call may be `returned` instead.
+ * A call that has `expired` may go on running.
  */
 export type ActorReport = is.Shape<typeof isActorReport>;
 const isActorReport = is.object({
@@ -107,6 +108,7 @@ const isActorReport = is.object({
   called: is.optional(is.count),
   hasFailed: is.optional(is.boolean),
   returned: is.optional(is.object({ number: is.count, mayHaveStarted: is.boolean })),
+  expired: is.optional(is.object({ number: is.count, timeoutMs: is.number })),
   error: is.optional(is.string),
 });
 

@@ -277,7 +277,7 @@ export class TaskQueue implements ClusterQueue {
   #onReport(
     { call: { actor } }: Job,
     node: string,
-    { status, yielded, called, hasFailed = true, returned, error }: ActorReport,
+    { status, yielded, called, hasFailed = true, returned, expired, error }: ActorReport,
     sent?: SentResults,
   ): void {
     const { host, store, peers } = this.#deps;
@@ -286,6 +286,7 @@ export class TaskQueue implements ClusterQueue {
     if (streaming?.first !== undefined && sent !== undefined)
       this.#store(streaming.method, [streaming.first], node, sent);
     if (returned !== undefined) actor?.onReturned?.(returned.number, returned.mayHaveStarted);
+    if (expired !== undefined) actor?.onExpired?.(expired.number, expired.timeoutMs);
     if (called === undefined) return;
     actor?.onCalled?.(called, hasFailed, call => {
       const { method: task, result } = call;

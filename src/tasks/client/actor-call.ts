@@ -8,21 +8,23 @@ import { pendingOf } from "../../store/access.ts";
 import { cancelledCall, rejectResults } from "../protocol/failure.ts";
 import type { ActorId } from "../protocol/messages.ts";
 import type { OpenPool } from "./current.ts";
+import type { Shutdown } from "./shutdown.ts";
 import type { Canceller } from "./signals.ts";
 import { RefStream } from "./stream.ts";
 import { checkSignal, normalizeTimeout } from "./submit-options.ts";
 
 /**
  * Limits for the calls of an actor. A call that exceeds one fails with a TaskCancelledError at once. If it is queued it
- * never runs, and if it is running its `taskContext().signal` is aborted. The actor is never killed.
+ * never runs, and if it is running its `taskContext().signal` is aborted. Only an actor of an `idempotent` group is killed
+ * if it ignores a timeout.
  */
 export interface ActorCallOptions {
   /**
-   * Maximum time for each call, including its wait behind other calls: milliseconds, or a string like `"5s"`. Default:
-   * no limit.
+   * Maximum time for each call, including its wait behind other calls: milliseconds, or a string like `"5s"`. In a
+   * map, only the item's own run counts. Default: no limit.
    */
   timeout?: Duration;
-  /** Cancels the calls when it is aborted. No default. */
+  /** Cancels the calls when it is aborted. Its reason is the `cause` of their errors. No default. */
   signal?: AbortSignal;
 }
 
@@ -56,6 +58,13 @@ export function checkCallOptions(options: ActorCallOptions | undefined): CallLim
   };
 }
 
+/** The part of an argument list that limits how long its call runs. */
+export function runLimitOf({ timeoutMs = Infinity }: CallLimits = {}): { timeoutMs: number } | undefined {
+  return timeoutMs === Infinity ? undefined : { timeoutMs };
+}
+
+type CallingPool = Canceller & OpenPool & { readonly shutdown: Shutdown };
+
 const cancellations: (() => void)[] = [];
 
 // Newest first. Otherwise aborting a running call could start a queued one that the same signal has cancelled.
@@ -64,30 +73,31 @@ function sendCancellations(): void {
 }
 
 /** Sends a call, unless its signal is already aborted, and cancels it if it exceeds the limits. Returns its result. */
-export function callWithin(pool: Canceller, method: string, limits: CallLimits, send: () => ObjectRef): ObjectRef {
-  if (limits.signal?.aborted) return cancelledResult(pool, method);
+export function callWithin(pool: CallingPool, method: string, limits: CallLimits, send: () => ObjectRef): ObjectRef {
+  if (limits.signal?.aborted) return cancelledResult(pool, method, limits.signal);
   const result = send();
   enforce(pool, method, limits, result);
   return result;
 }
 
 /** Like `callWithin`, for a generator. The limits apply until it has yielded its last value. */
-export function streamWithin(
-  pool: Canceller & OpenPool,
-  method: string,
-  limits: CallLimits,
-  send: () => RefStream,
-): RefStream {
-  if (limits.signal?.aborted) return new RefStream(cancelledResult(pool, method), cancelledResult(pool, method), pool);
+export function streamWithin(pool: CallingPool, method: string, limits: CallLimits, send: () => RefStream): RefStream {
+  if (limits.signal?.aborted)
+    return new RefStream(
+      cancelledResult(pool, method, limits.signal),
+      cancelledResult(pool, method, limits.signal),
+      pool,
+    );
   const stream = send();
-  const { end, interruption } = stream.limited();
-  enforce(pool, method, limits, end, interruption);
+  const { end, interrupt } = stream.limited();
+  enforce(pool, method, limits, end, interrupt);
   return stream;
 }
 
-function cancelledResult<T>({ store }: Canceller, method: string): ObjectRef<T> {
+function cancelledResult<T>({ store, shutdown }: CallingPool, method: string, signal: AbortSignal): ObjectRef<T> {
   const unsent = pendingOf(store).promise();
   rejectResults(store, [unsent], cancelledCall(method));
+  shutdown.unread.watch(unsent, undefined, signal);
   return unsent as ObjectRef<T>;
 }
 
@@ -96,13 +106,13 @@ function enforce(
   method: string,
   { timeoutMs = Infinity, signal }: CallLimits,
   result: ObjectRef,
-  interruption?: AbortController,
+  interrupt?: () => void,
 ): void {
   const { store } = pool;
   const cancel = (exceededMs?: number) => {
     // The caller stores the failure itself, because the actor may be blocked, or may ignore its signal.
     rejectResults(store, [result], cancelledCall(method, 0, exceededMs));
-    interruption?.abort();
+    interrupt?.();
     if (cancellations.push(() => pool.cancel(result)) === 1) queueMicrotask(sendCancellations);
   };
   const unsubscribe = signal && whenAborted(signal, cancel);

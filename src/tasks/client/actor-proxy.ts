@@ -135,13 +135,13 @@ export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimit
   const refMethod =
     (method: string) =>
     (...args: readonly unknown[]) => {
-      const send = () => pool.callActor(actor, method, args, "call") as ObjectRef;
+      const send = () => pool.callActor(actor, method, args, "call", limits) as ObjectRef;
       return limits === undefined ? send() : callWithin(pool, method, limits, send);
     };
   const streamMethod =
     (method: string) =>
     (...args: readonly unknown[]) => {
-      const send = () => pool.callActor(actor, method, args, "stream") as RefStream;
+      const send = () => pool.callActor(actor, method, args, "stream", limits) as RefStream;
       return limits === undefined ? send() : streamWithin(pool, method, limits, send);
     };
   const methodOf = (name: string, plain: (method: string) => object) =>
@@ -169,7 +169,7 @@ export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimit
   });
   const reference = new Reference(actor, pool);
   if (actor.actors !== undefined) {
-    const { actors, concurrency, ...common } = actor;
+    const { actors, concurrency, isIdempotent: _, ...common } = actor;
     const proxyOf = (number: number) =>
       createProxy({ ...common, number, concurrency: concurrency! / actors.length }, pool, limits, creator);
     let proxies: object[] | undefined;

@@ -90,8 +90,9 @@ export interface ActorGroupOptions<A extends unknown[] = unknown[]> extends Omit
   /** The number of actors, from 1 to 1,000. No default. */
   size: number;
   /**
-   * The methods are safe to run twice, so a call whose actor dies runs again on another one, at most twice. Default:
-   * false, and such a call fails with ActorDiedError.
+   * The methods are safe to run twice, so a call whose actor dies runs again, alone, at most twice. An actor that ignores
+   * a timeout is killed and restarted, and a result that is lost with a node is computed again. Default: false, and such a
+   * call fails with ActorDiedError.
    */
   idempotent?: boolean;
 }

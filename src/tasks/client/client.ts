@@ -21,7 +21,7 @@ import {
   wordsOf,
 } from "../protocol/messages.ts";
 import type { MethodCall, NewActor, TaskCall } from "../protocol/task-call.ts";
-import { type BoundMethod, callWithin, METHOD } from "./actor-call.ts";
+import { type BoundMethod, type CallLimits, METHOD, runLimitOf } from "./actor-call.ts";
 import { asCompleted } from "./as-completed.ts";
 import { CallSender, keyOf } from "./call-sender.ts";
 import { currentCaller, currentContext, currentJob } from "./context.ts";
@@ -42,7 +42,7 @@ import { type MapSettings, MapStream } from "./map-stream.ts";
 import { OpenStreams } from "./open-streams.ts";
 import { type ArgumentList, captureContext, withContext } from "./propagation.ts";
 import { Shutdown } from "./shutdown.ts";
-import { Signals } from "./signals.ts";
+import { Signals, withReason } from "./signals.ts";
 import { RefStream, resumeStream, type StreamCell } from "./stream.ts";
 import { checkRef } from "./submit-options.ts";
 import {
@@ -153,19 +153,29 @@ export abstract class PoolClient implements TaskPool {
       const call = { task, inputs: this.tasks.inputsOf(args), options, kind: "submitAsync" as const };
       const submitted = this.tasks.submitWhenFits(call, this.tasks.listOf(task, options)(args));
       // An `await` would retain the arguments.
-      return submitted instanceof Promise ? this.shutdown.failures.watch(submitted) : submitted;
+      return submitted instanceof Promise ? this.#whenSubmitted(submitted, options.signal) : submitted;
     } catch (error) {
       throw this.shutdown.failures.note(error);
     }
   }
 
+  #whenSubmitted(submitted: Promise<RefsOfCall>, signal: AbortSignal | undefined): Promise<RefsOfCall> {
+    return submitted.catch(error => Promise.reject(this.shutdown.failures.note(withReason(error, signal))));
+  }
+
   /** @internal Returns a ref to the result of a "call", a promise for the value of a "run", or a `RefStream`. */
-  callActor(actor: ActorId, method: string, args: readonly unknown[], form: "call" | "run" | "stream"): unknown {
+  callActor(
+    actor: ActorId,
+    method: string,
+    args: readonly unknown[],
+    form: "call" | "run" | "stream",
+    limits?: CallLimits,
+  ): unknown {
     const results: BareRef[] = [];
     const kind = form === "stream" ? "call" : form;
     const key = keyOf(actor);
     this.#beginCall();
-    const { number, node, concurrency = 1 } = actor;
+    const { number, node, isIdempotent, concurrency = 1 } = actor;
     const pending = pendingRefs(this.store, args);
     const needs = pending.length === 0 ? undefined : pending.map(ref => refsOf(this.store).borrow(ref));
     const [caller, actorCall] = [currentCaller(), currentContext()?.call];
@@ -173,20 +183,25 @@ export abstract class PoolClient implements TaskPool {
     const send = (args: ObjectRef) => {
       stored = args;
       const first = results[1] && refsOf(this.store).borrow(results[1]);
-      this.sendCall({ number, node }, { method, args, needs, result: results[0]!, first, actorCall, caller });
+      this.sendCall(
+        { number, node, isIdempotent },
+        { method, args, needs, result: results[0]!, first, actorCall, caller },
+      );
     };
     const resultCount = form === "stream" ? 2 : 1;
     const request = { name: method, kind, key, priority: 0, actor, results, resultCount, send };
     let sent: Promise<ObjectRef> | undefined;
     try {
-      sent = this.sender.submit(request, withContext(args, captureContext()), concurrency)?.then(() => results[0]!);
+      // The caller enforces the timeout. The group needs it only to stop an actor that ignores that.
+      const list = withContext(args, captureContext(), isIdempotent ? runLimitOf(limits) : undefined);
+      sent = this.sender.submit(request, list, concurrency)?.then(() => results[0]!);
     } catch (error) {
       throw this.shutdown.failures.note(error);
     }
     // Release the ref explicitly, or the freed arguments would occupy a table entry until the next GC.
     if (sent !== undefined) return this.#valueOf(sent, results).finally(() => stored?.[Symbol.dispose]());
     if (kind === "run") return this.#valueOf(results[0]!, results);
-    this.shutdown.unread.watch(results[0]!, results);
+    this.shutdown.unread.watch(results[0]!, results, limits?.signal);
     if (form === "call") return results[0]!;
     return new RefStream(results[0] as ObjectRef<number>, results[1] as ObjectRef<StreamCell>, this, key);
   }
@@ -300,7 +315,7 @@ export abstract class PoolClient implements TaskPool {
       const inputs = this.tasks.inputsOf(args);
       const call = { task: called, inputs, options, kind: "run" as const, bareResults, onEnd: ended?.resolve };
       const submitted = this.tasks.submitWhenFits(call, this.tasks.listOf(called, options)(args));
-      return this.#valueOf(submitted, bareResults, ended?.promise);
+      return this.#valueOf(submitted, bareResults, ended?.promise, options.signal);
     } catch (error) {
       for (const result of bareResults) discard(result);
       return Promise.reject(this.shutdown.failures.note(error));
@@ -311,6 +326,7 @@ export abstract class PoolClient implements TaskPool {
     submitted: RefsOfCall | Promise<RefsOfCall>,
     bareResults: BareRef[],
     ended?: Promise<void>,
+    signal?: AbortSignal,
   ): Promise<unknown> {
     try {
       const refs = (submitted instanceof Promise ? await submitted : submitted) as ObjectRef | ObjectRef[];
@@ -325,7 +341,7 @@ export abstract class PoolClient implements TaskPool {
       if (Array.isArray(refs)) await this.shutdown.track(store.wait([refs[0]!]), 0);
       return await store.get(refs as ObjectRef);
     } catch (error) {
-      throw this.shutdown.failures.note(error);
+      throw this.shutdown.failures.note(withReason(error, signal));
     } finally {
       for (const result of bareResults) discard(result);
     }
@@ -444,24 +460,30 @@ export abstract class PoolClient implements TaskPool {
     settings: MapSettings,
     extras: Pick<ArgumentList, "shared"> | undefined,
   ): MapCalls {
-    const { number, node, concurrency = 1 } = actor;
+    const { number, node, isIdempotent, concurrency = 1 } = actor;
     const [context, caller, actorCall] = [captureContext(), currentCaller(), currentContext()?.call];
     const sharedRefs = settings.args.filter(isRef);
-    const timeoutMs = limits?.timeoutMs;
     const base = { name: method, kind: "map" as const, key: keyOf(actor), priority: 0, actor, resultCount: 1 };
     return {
       name: method,
       workers: () => concurrency,
-      listOf: items => withContext(items, context, extras || items.length > 1 ? { ...extras, each: true } : undefined),
+      listOf: items =>
+        withContext(items, context, {
+          ...extras,
+          ...runLimitOf(limits),
+          ...((extras || items.length > 1) && { each: true }),
+        }),
       submit: (items, list, signal) => {
         this.checkOpen();
         const pending = pendingRefs(this.store, items.concat(sharedRefs));
         const needs = pending.length === 0 ? undefined : pending.map(ref => refsOf(this.store).borrow(ref));
         const results: ObjectRef[] = [];
         const send = (args: ObjectRef) =>
-          this.sendCall({ number, node }, { method, args, needs, result: results[0]!, actorCall, caller });
-        const result = () =>
-          timeoutMs === undefined ? results[0]! : callWithin(this, method, { timeoutMs }, () => results[0]!);
+          this.sendCall(
+            { number, node, isIdempotent },
+            { method, args, needs, result: results[0]!, actorCall, caller },
+          );
+        const result = () => results[0]!;
         return this.sender.submit({ ...base, results, signal, send }, list, concurrency)?.then(result) ?? result();
       },
     };

@@ -33,6 +33,8 @@ export type ArgumentList = readonly unknown[] & {
   readonly each?: true;
   /** Set for a call with `returns: 1`, which the number of its results doesn't tell from a plain one. */
   readonly returns?: 1;
+  /** How long an actor's call may run, without its time in a queue or its pauses for a reader. */
+  readonly timeoutMs?: number;
 };
 
 const propagators = keptAcrossReloads("propagators", () => new Map<string, ContextPropagator>());

@@ -3,6 +3,8 @@ import { startTimeout } from "../../runtime/time/clock.ts";
 import type { GatedStore } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { isPending, isStored } from "../protocol/arguments.ts";
+import { TaskCancelledError } from "../protocol/errors.ts";
+import { requestedErrors } from "../protocol/failure.ts";
 import { type RefWords, wordsOf } from "../protocol/messages.ts";
 import { ABORT_GRACE_MS } from "../timeouts.ts";
 
@@ -31,6 +33,12 @@ export class PendingResults {
 function stillPending(store: GatedStore, results: readonly RefWords[], pool: Canceller | undefined): RefWords[] {
   const isUnfinished = (ref: ObjectRef) => isPending(store, ref) || (pool?.hasCall?.(ref) && !isStored(store, ref));
   return store.closed ? [] : results.filter(words => isUnfinished(refAt(words)));
+}
+
+/** Makes the reason of an aborted signal the `cause` of the cancellation, which the host stores without it. Returns `error`. */
+export function withReason(error: unknown, signal: AbortSignal | undefined): unknown {
+  if (!signal?.aborted || !(error instanceof TaskCancelledError) || !requestedErrors.has(error)) return error;
+  return Object.defineProperty(error, "cause", { value: signal.reason, writable: true, configurable: true });
 }
 
 export interface Canceller {

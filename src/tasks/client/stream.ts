@@ -3,15 +3,21 @@ import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
-import { pendingOf, refsOf } from "../../store/access.ts";
+import { pendingOf, refsOf, storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { watched } from "../../store/target.ts";
+import { isPending } from "../protocol/arguments.ts";
 import { findPool, type OpenPool } from "./current.ts";
 import { type StreamUse, watchStream } from "./open-streams.ts";
 import type { Canceller } from "./signals.ts";
 
 /** A generator yields at most this many values between two points where it may pause for its reader to catch up. */
 export const MAX_GROUP_LENGTH = 16;
+
+interface Reader {
+  hasStarted: boolean;
+  isClosed: boolean;
+}
 
 type StreamPool = OpenPool & Canceller;
 
@@ -41,8 +47,10 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
   #cell: ObjectRef<StreamCell | null>;
   #isBeingRead = false;
   readonly #use: StreamUse;
-  /** Aborted once the caller has failed `#end` itself. */
-  #interruption: AbortController | undefined;
+  /** Set once the caller has failed `#end` itself. */
+  #isInterrupted = false;
+  /** Ends the wait for the next cell. */
+  #wake: AbortController | undefined;
 
   /** @internal `pool` and `actor` are passed for the stream that a call returns, and not for its copies. */
   constructor(end: ObjectRef<number>, first: ObjectRef<StreamCell | null>, pool?: StreamPool, actor?: string) {
@@ -77,22 +85,55 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
   }
 
   /**
-   * Yields a ref to each value.
+   * Yields a ref to each value. Closing the iterator cancels the generator at once, also before its next value.
    *
    * @throws TaskError or another task error, after the preceding values; InvalidArgumentError for a second reader.
    */
-  async *[Symbol.asyncIterator](): AsyncGenerator<ObjectRef<T>, void> {
+  [Symbol.asyncIterator](): AsyncGenerator<ObjectRef<T>, void> {
+    const reader: Reader = { hasStarted: false, isClosed: false };
+    const values = this.#read(reader);
+    // A generator object would ignore these before its first step, and queue them behind a pending one.
+    for (const name of ["return", "throw"] as const) {
+      const finish = values[name].bind(values);
+      values[name] = (value: never) => {
+        this.#close(reader);
+        return finish(value);
+      };
+    }
+    return values;
+  }
+
+  #close(reader: Reader): void {
+    if (reader.isClosed) return;
+    reader.isClosed = true;
+    if (reader.hasStarted) this.#wake?.abort();
+    else if (!this.#isBeingRead) this.#cancel();
+  }
+
+  #cancel(): void {
+    const store = storeOfRef(this.#end);
+    if (store !== undefined && isPending(store, this.#end)) this.#pool.cancel(this.#end);
+  }
+
+  // The pool that the refs belong to, which may no longer be the current pool.
+  get #pool(): StreamPool {
+    return findPool(this.#end.home?.name, this.#end) as StreamPool;
+  }
+
+  async *#read(reader: Reader): AsyncGenerator<ObjectRef<T>, void> {
+    reader.isClosed = this.#isBeingRead;
     if (this.#isBeingRead) throw secondReaderError();
+    reader.hasStarted = true;
     this.#isBeingRead = true;
-    // Use the pool that the refs belong to, which may no longer be the current pool.
-    const pool = findPool(this.#end.home?.name, this.#end) as StreamPool;
+    const pool = this.#pool;
     this.#register(pool);
     const use = this.#use;
     let checkpoint: ObjectRef | undefined;
     try {
       for (;;) {
         use.readAt = Infinity;
-        const cell = await watched([this.#end], this.#readCell(pool.store));
+        const cell = await watched([this.#end], this.#readCell(pool.store, reader));
+        if (cell === undefined) return;
         if (cell === null) break;
         if (cell.gate !== undefined) {
           if (checkpoint !== undefined) pool.resumeStream(checkpoint, true);
@@ -110,17 +151,24 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
       if (error instanceof InvalidArgumentError) checkpoint = undefined;
       throw error;
     } finally {
+      // Without a checkpoint, only the host can stop the generator. If that is busy, the host also cancels its subtasks.
+      const isCancelled = reader.isClosed && (checkpoint === undefined || use.readAt === Infinity);
+      reader.isClosed = true;
       this.#isBeingRead = false;
       use.readAt = -Infinity;
       use.idle = { since: now(), futile: 0 };
       if (checkpoint !== undefined) pool.resumeStream(checkpoint, false);
+      if (isCancelled) this.#cancel();
     }
   }
 
   /** @internal For a caller that enforces limits itself, because an actor is never killed for exceeding them. */
-  limited(): { end: ObjectRef; interruption: AbortController } {
-    this.#interruption = new AbortController();
-    return { end: this.#end, interruption: this.#interruption };
+  limited(): { end: ObjectRef; interrupt: () => void } {
+    const interrupt = () => {
+      this.#isInterrupted = true;
+      this.#wake?.abort();
+    };
+    return { end: this.#end, interrupt };
   }
 
   /** @internal */
@@ -130,19 +178,20 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
     return [refStream, [this.#end, this.#cell]];
   }
 
-  // Reads the next cell of the list. If the worker has died, throws the task's error rather than "object lost".
-  async #readCell(store: Store): Promise<StreamCell | null> {
+  // Returns undefined if the reader is closed. If the worker has died, throws the task's error rather than "object lost".
+  async #readCell(store: Store, reader: Reader): Promise<StreamCell | null | undefined> {
+    if (reader.isClosed) return undefined;
     const cell = this.#cell;
-    const signal = this.#interruption?.signal;
+    if (this.#wake?.signal.aborted !== false) this.#wake = new AbortController();
     try {
       // The call may have finished just in time, in which case this does not throw.
-      if (signal?.aborted) await store.get(this.#end);
-      const value = await store.get(cell, signal?.aborted === false ? { signal } : undefined);
+      if (this.#isInterrupted) await store.get(this.#end);
+      const value = await store.get(cell, { signal: this.#wake.signal });
       // Free the cell, whose refs would keep the values alive, even on another node. Only one reader can do that.
       if (value !== null && !store.free(cell)) throw secondReaderError();
       return value;
     } catch (error) {
-      if (error instanceof AbortedError) return await this.#readCell(store);
+      if (error instanceof AbortedError) return await this.#readCell(store, reader);
       if (error instanceof FreedError) throw secondReaderError();
       if (error instanceof ObjectLostError) await store.get(this.#end);
       throw error;

@@ -113,7 +113,7 @@ export class TaskCalls {
     const request = { name: task.name, kind, key, priority, isDependent, signal, results, resultCount, send };
     const refs = () => {
       const [first, second] = results as [ObjectRef<number>, ObjectRef<StreamCell | null>];
-      if (kind === "submit" || kind === "submitAsync") this.#pool.shutdown.unread.watch(first, results);
+      if (kind === "submit" || kind === "submitAsync") this.#pool.shutdown.unread.watch(first, results, options.signal);
       return returns !== undefined ? [...results] : isStream ? new RefStream(first, second, this.#pool) : first;
     };
     return (

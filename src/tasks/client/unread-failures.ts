@@ -6,7 +6,7 @@
 import { attempt } from "../../base/attempt.ts";
 import type { WarningCode } from "../../base/warnings.ts";
 import { beforeCollecting } from "../../gc/thread.ts";
-import { type ObjectRef, type RefWatcher, weakCopyOf } from "../../object/ref.ts";
+import { isRef, type ObjectRef, type RefWatcher, weakCopyOf } from "../../object/ref.ts";
 import { now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { gateOf, refsOf, storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
@@ -15,6 +15,7 @@ import type { TaskError } from "../protocol/errors.ts";
 import { errorTextOf, failureOf, requestedErrors } from "../protocol/failure.ts";
 import { UNREAD_POLL_MS, UNREAD_POLL_MS_PER_RESULT } from "../timeouts.ts";
 import type { LastFailure } from "./last-failure.ts";
+import { withReason } from "./signals.ts";
 
 /** A pool warns of at most this many tasks. */
 const MAX_WARNINGS = 100;
@@ -42,6 +43,7 @@ class Watch implements RefWatcher {
   constructor(
     result: ObjectRef,
     readonly failures: LastFailure,
+    readonly signal: AbortSignal | undefined,
   ) {
     this.result = result;
     this.#weakResult = weaken(result);
@@ -49,6 +51,19 @@ class Watch implements RefWatcher {
 
   onUse(): void {
     this.result = undefined;
+  }
+
+  onFailedWait(targets: readonly unknown[], error: unknown): void {
+    const watches = targets.values().map(target => (isRef(target) ? (target.watcher as Watch | null) : null));
+    const isSource = (watch: Watch) => targets.length === 1 || watch.#isCancelled;
+    const source = watches.find(watch => watch?.signal?.aborted && isSource(watch));
+    this.failures.note(withReason(error, source?.signal));
+  }
+
+  get #isCancelled(): boolean {
+    return (
+      ifUnlocked(this.#weakResult, store => requestedErrors.has(errorIn(store, this.#weakResult) as object)) === true
+    );
   }
 
   onDispose(): void {
@@ -96,8 +111,8 @@ export class UnreadFailures {
   }
 
   /** Watches the results of a call. The first one is stored last. */
-  watch(result: ObjectRef, all?: readonly ObjectRef[]): void {
-    const watch = new Watch(result, this.#failures);
+  watch(result: ObjectRef, all: readonly ObjectRef[] | undefined, signal: AbortSignal | undefined): void {
+    const watch = new Watch(result, this.#failures, signal);
     result.watcher = watch;
     if (all !== undefined && all.length > 1) {
       watch.others = all.slice(1).map(weaken);

@@ -23,8 +23,10 @@ export interface EndedActor extends Omit<ActorExit, "mayRestart"> {
   readonly node?: string | undefined;
 }
 
-/** The failure of a call whose actor has stopped or died. */
-export function actorGone(task: string, { why, pid, node, cause, isRequested }: Omit<EndedActor, "type">): Failure {
+/** The failure of a call whose actor has stopped or died. See `isActorGone` for `isFinal`. */
+export function actorGone(task: string, ended: Omit<EndedActor, "type">, isFinal = true): Failure {
+  const { why, pid, node, cause, isRequested } = ended;
   const message = `the actor of call "${task}" is gone: ${why}`;
-  return new Failure({ kind: "actor", message, task, pid, node, isRequested, ...(cause !== undefined && { cause }) });
+  const data = { kind: "actor" as const, message, task, pid, node, isRequested, isFinal };
+  return new Failure({ ...data, ...(cause !== undefined && { cause }) });
 }

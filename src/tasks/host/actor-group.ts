@@ -28,6 +28,8 @@ interface GroupCall extends Loan {
   /** Whether it may be waiting behind other calls of its actor. */
   isAhead: boolean;
   deaths: number;
+  /** It computes a lost result, for which the calls that the actors have may be waiting. So it waits for none of them. */
+  readonly isUrgent: boolean;
 }
 
 /** How many calls an actor gets in advance, once it has finished one `ms` after getting it. */
@@ -48,23 +50,23 @@ export class GroupHost {
   /** Why it takes no more calls. */
   ended: EndedActor | undefined;
   readonly #services: ActorServices;
-  readonly #isIdempotent: boolean;
   /** The actors that have not begun to stop, with the number of calls that each may get in advance. */
   readonly #members = new Map<ActorHost, { ahead: number }>();
   readonly #settings: ActorHost["settings"];
   /** The calls that can start, in order, mixed with some that were cancelled. */
   readonly #ready: Call[] = [];
+  readonly #urgent: Call[] = [];
   /** Set once it has failed its waiting calls, and takes none back. */
   #isStopped = false;
+  #hasRepeated = false;
 
   constructor(
     services: ActorServices,
     readonly number: number,
     readonly actors: readonly ActorHost[],
-    isIdempotent: boolean,
+    readonly isIdempotent: boolean,
   ) {
     this.#services = services;
-    this.#isIdempotent = isIdempotent;
     this.#settings = actors[0]!.settings;
     const state = new ActorState<Call>({ concurrency: Infinity, restarts: 0 });
     state.open("process", now());
@@ -84,18 +86,19 @@ export class GroupHost {
     return [...this.#members.keys()];
   }
 
-  call(request: MethodCall): void {
+  call(request: MethodCall, isUrgent = false): void {
     if (this.ended !== undefined) {
       refuseCall(this.#services, request, this.ended);
       return;
     }
     const call: GroupCall = {
       request,
-      isRetryable: this.#isIdempotent,
+      isRetryable: this.isIdempotent,
       ticket: undefined,
       lentAt: 0,
       isAhead: false,
       deaths: 0,
+      isUrgent,
       takeBack: hasStarted => this.#takeBack(call, hasStarted),
     };
     // Waiting here for an object of another node would fetch it, although the actor may be elsewhere.
@@ -131,14 +134,18 @@ export class GroupHost {
     this.ended ??= ended;
     this.#isStopped = true;
     this.#ready.length = 0;
+    this.#urgent.length = 0;
     for (const call of this.queue.state.calls.values())
       this.queue.fail(call, actorGone(`${ended.type}.${call.request.method}`, ended));
   }
 
   #onReady(calls: readonly Call[]): void {
-    const isReturned = ({ request }: Call) => (request.loan as GroupCall).lentAt > 0;
-    this.#ready.unshift(...calls.filter(isReturned));
-    for (const call of calls) if (!isReturned(call)) this.#ready.push(call);
+    const returned: Call[] = [];
+    for (const call of calls) {
+      const { isUrgent, lentAt } = call.request.loan as GroupCall;
+      (isUrgent ? this.#urgent : lentAt > 0 ? returned : this.#ready).push(call);
+    }
+    this.#ready.unshift(...returned);
     this.#lendReady();
   }
 
@@ -151,21 +158,22 @@ export class GroupHost {
   }
 
   #lendReady(): void {
-    while (this.#ready.length > 0 && (this.#ready[0]!.state === "ended" || this.#lend(this.#ready[0]!)))
-      this.#ready.shift();
+    for (const calls of [this.#urgent, this.#ready])
+      while (calls.length > 0 && (calls[0]!.state === "ended" || this.#lend(calls[0]!))) calls.shift();
   }
 
   // Returns false if no actor can take the call now.
   #lend(queued: Call): boolean {
     const { concurrency } = this.#settings;
+    const call = queued.request.loan as GroupCall;
     let best: ActorHost | undefined;
     for (const [actor, { ahead }] of this.#members) {
-      const limit = Math.min(concurrency + (actor.isLocal ? ahead : 0), best?.callCount ?? Infinity);
-      if (actor.isAvailable && actor.callCount < limit) best = actor;
+      if (!actor.isAvailable || actor.callCount >= (best?.callCount ?? Infinity)) continue;
+      const limit = concurrency + (actor.isLocal ? ahead : 0);
+      if (call.isUrgent || (actor.callCount < limit && this.#mayJoin(call, actor))) best = actor;
     }
     if (best === undefined) return false;
-    const call = queued.request.loan as GroupCall;
-    call.isAhead = best.callCount >= concurrency;
+    call.isAhead = !call.isUrgent && best.callCount >= concurrency;
     if (best.isLocal) call.ticket = this.#tryNow(store => valuesOf(store).writer.tryPut(TICKET, true) as BareRef);
     if (call.isAhead && call.ticket === undefined) return false;
     if (call.isAhead) this.#recallLater();
@@ -174,6 +182,21 @@ export class GroupHost {
     best.call({ ...call.request, loan: call });
     return true;
   }
+
+  // A call whose actor has died may be the cause, and so runs alone from then on.
+  #mayJoin(call: GroupCall, actor: ActorHost): boolean {
+    if (!this.#hasRepeated || this.#settings.concurrency === 1) return true;
+    const others = actor.queue.state.calls.values().map(({ request }) => request);
+    const rivals = [...others.filter(({ loan }) => call.deaths > 0 || (loan as GroupCall | undefined)?.deaths)];
+    if (rivals.length === 0) return true;
+    // A generator that has yielded ends only once it is read, and its reader may be waiting for this call.
+    if (rivals.some(({ first }) => first === undefined)) return false;
+    this.#lendLater();
+    const mayGetFree = call.deaths > 0 && this.members.some(({ isAvailable }) => !isAvailable);
+    return !mayGetFree && this.#tryNow(store => !rivals.some(({ first }) => isUnfinished(store, first!))) === true;
+  }
+
+  readonly #lendLater = coalesced(() => this.#lendReady(), GROUP_BUSY_WAIT_MS);
 
   readonly #recallLater = coalesced(() => {
     const isAnyFree = this.members.some(actor => actor.isAvailable && actor.callCount < this.#settings.concurrency);
@@ -200,12 +223,13 @@ export class GroupHost {
     if (this.#isStopped) return false;
     const hasStarted = !(this.#takeTicket(call) ?? !mayHaveStarted);
     if (hasStarted && !this.#mayRepeat(call)) return false;
+    this.#hasRepeated ||= hasStarted;
     this.#requeue(call);
     return true;
   }
 
   #mayRepeat(call: GroupCall): boolean {
-    if (!this.#isIdempotent || ++call.deaths >= MAX_DEATHS) return false;
+    if (!this.isIdempotent || ++call.deaths >= MAX_DEATHS) return false;
     // A call that has killed two actors is suspect. Even if it kills a third, a restart must remain for other calls.
     const restarts = this.#members
       .keys()

@@ -13,6 +13,7 @@ import { errorIn, freeArguments, isPending } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { ActorDiedError, TaskCancelledError, TaskError, WorkerDiedError } from "../protocol/errors.ts";
 import {
+  cancelledCall,
   type ErrorText,
   errorTextOf,
   type Failure,
@@ -46,6 +47,7 @@ import { ACTOR_STOP_GRACE_MS, DRAIN_POLL_MS, REMOTE_ACTOR_STOP_MS } from "../tim
 import { type ActorExit, actorGone, DISPOSED, type EndedActor } from "./actor-exit.ts";
 import { ActorProcess, type ActorProcesses, type ProcessEvents } from "./actor-process.ts";
 import { ActorQueue, type Call } from "./actor-queue.ts";
+import { CallTimers } from "./call-timers.ts";
 import type { Client } from "./clients.ts";
 
 /** What the host needs to start or restart an actor. */
@@ -178,7 +180,8 @@ export class ActorHost {
 
   /** Whether an instance takes calls now. */
   get isAvailable(): boolean {
-    return this.isRunning && this.#state.target !== undefined && !this.#hasReturnedCall;
+    const isLeaving = this.#hasReturnedCall || this.#process?.timers.verdict !== undefined;
+    return this.isRunning && this.#state.target !== undefined && !isLeaving;
   }
 
   get isLocal(): boolean {
@@ -260,6 +263,19 @@ export class ActorHost {
     return true;
   }
 
+  #expire(call: Call | undefined, timeoutMs: number): void {
+    const expire = (store: Store) => {
+      if (call === undefined || call.isCancelled || !isPending(store, call.request.result)) return;
+      const { method, result, onExpired } = call.request;
+      // Only the actor's own node knows whether a generator has yielded.
+      const results = this.isLocal ? resultsOf(call.request) : [result];
+      rejectResults(store, results, cancelledCall(`${this.settings.type}.${method}`, this.#pid, timeoutMs));
+      onExpired?.(timeoutMs);
+      this.cancel(store, result);
+    };
+    gateOf(this.#services.store).run(expire, ignore);
+  }
+
   /** The client that created the actor has exited. All tasks that the actor has submitted will end with it. */
   abandon(): void {
     this.isAbandoned = true;
@@ -274,7 +290,8 @@ export class ActorHost {
       // The restart that was due happens on the next node.
       this.#restartTimer.cancel();
       this.#restartTimer = undefined;
-      this.settings.guest?.onStatus({ pid: 0, restarts: --this.#state.restarts });
+      this.#state.restarts = Math.max(0, this.#state.restarts - 1);
+      this.settings.guest?.onStatus({ pid: 0, restarts: this.#state.restarts });
     }
     await this.#drain(timeoutMs);
   }
@@ -377,7 +394,9 @@ export class ActorHost {
       reportsAtOnce: guest !== undefined,
       reportsErrors: this.#services.scheduler.history.journal !== undefined,
     };
-    this.#process = new ActorProcess(store, workers, message, this.#processEvents);
+    const [expire, kill] = [this.#expire.bind(this), () => this.#process?.kill()];
+    const timers = new CallTimers({ store, state: this.#state, expire, kill });
+    this.#process = new ActorProcess(store, workers, message, this.#processEvents, timers);
     this.#pid = this.#process.child.pid;
     this.#node = workers.open.node;
   }
@@ -405,11 +424,12 @@ export class ActorHost {
       const time = now();
       for (const call of this.#state.calls.values())
         if (call.state === "sent" && !isPending(store, call.request.result)) this.queue.finish(call, time);
-      const { reason } = this.#process!.child;
+      const [{ reason }, { verdict }] = [this.#process!.child, this.#process!.timers];
       const failure = this.#startFailure?.data;
       this.#process = undefined;
       this.queue.cancelSubtasks(CONSTRUCTOR_CALL);
-      if (failure === undefined) this.#onLoss("died", { why: reason, mayRestart: true });
+      if (failure === undefined)
+        this.#onLoss("died", { why: verdict ?? reason, mayRestart: true }, verdict !== undefined);
       else this.#onLoss("died", { why: failure.message, cause: failure.cause, mayRestart: !this.isStarting });
     },
   };
@@ -469,9 +489,9 @@ export class ActorHost {
   }
 
   // Fails the calls that the last instance may have started, and keeps the others for a restart.
-  #onLoss(how: "died" | "lost" | "left", exit: ActorExit): void {
+  #onLoss(how: "died" | "lost" | "left", exit: ActorExit, isRestartFree = false): void {
     const hasFailedToStart = this.#startFailure !== undefined;
-    const willRestart = !this.#isStopping && exit.mayRestart && this.#state.hasRestartsLeft;
+    const willRestart = !this.#isStopping && exit.mayRestart && (isRestartFree || this.#state.hasRestartsLeft);
     this.#startFailure = undefined;
     const event = hasFailedToStart ? "failed to start" : how === "left" && exit.mayRestart ? "left its node" : "died";
     if (!this.#isStopping) this.#noteLoss(`actor ${event}`, exit.why, willRestart);
@@ -494,13 +514,14 @@ export class ActorHost {
       this.#hasWarned = true;
     }
     this.#restartTimer = startTimeout(() => this.start(), this.#state.restart(now(), random()));
+    if (isRestartFree) this.#state.restarts--;
     this.settings.guest?.onStatus({ pid: 0, restarts: this.#state.restarts });
   }
 
   #fail(call: Call, exit: ActorExit, mayHaveStarted = true): void {
     if (this.queue.giveBack(call, mayHaveStarted)) return;
     const ended = { ...exit, pid: this.#pid, node: this.#node };
-    const failure = actorGone(`${this.settings.type}.${call.request.method}`, ended);
+    const failure = actorGone(`${this.settings.type}.${call.request.method}`, ended, this.#isStopping);
     if (!exit.isRequested) this.#record(failure.data.task, errorTextOf(failure));
     this.queue.fail(call, failure);
   }
@@ -554,6 +575,7 @@ export class ActorHost {
         if (call?.isCancelled) this.queue.drop(call);
         else if (call) this.#fail(call, { why: `process ${this.#pid} died`, mayRestart: true }, mayHaveStarted);
       },
+      onExpired: (number, timeoutMs) => this.#expire(this.#state.calls.get(number), timeoutMs),
       onCalled: (number, hasFailed, collect) => {
         const call = this.#state.calls.get(number);
         if (call?.state !== "sent") return;

@@ -18,6 +18,7 @@ import {
   type WorkerReports,
   wordsOf,
 } from "../protocol/messages.ts";
+import type { CallTimers } from "./call-timers.ts";
 import type { Client } from "./clients.ts";
 import { InlineActor } from "./inline-actor.ts";
 
@@ -49,7 +50,13 @@ export class ActorProcess {
   readonly #disposed = Promise.withResolvers<string | undefined>();
   #isDisposable = false;
 
-  constructor(store: Store, workers: ActorProcesses, message: Omit<ActorMessage, "made">, events: ProcessEvents) {
+  constructor(
+    store: Store,
+    workers: ActorProcesses,
+    message: Omit<ActorMessage, "made">,
+    events: ProcessEvents,
+    readonly timers: CallTimers,
+  ) {
     const { program, open, inlineStore, onOutput, keepAlive } = workers;
     const gate = gateOf(store);
     const made = pendingOf(store).promise();
@@ -59,6 +66,7 @@ export class ActorProcess {
     const onMessage = (message: FromWorker) => this.#receive(message);
     const onExit = () => {
       this.#exit.abort();
+      timers.close();
       gate.run(store => {
         if (store.closed) return;
         const error = this.child instanceof Child && this.child.versionError;
@@ -90,13 +98,18 @@ export class ActorProcess {
       warn("PLASMID_BACKGROUND_FAILURE", text);
       return text;
     };
-    const onAbort = () => failed("did not finish before its process exited");
+    const onAbort = () => (this.timers.verdict ? undefined : failed("did not finish before its process exited"));
     const disposed = this.#disposed.promise.then(thrown => thrown && failed(`threw ${thrown}`));
     this.child.send({ dispose: true });
     const failure = await race(disposed, { timeoutMs, onTimeout, signal: this.#exit.signal, onAbort });
     // The method has had its time.
     if (this.child instanceof Child) this.child.state.delayExit(-timeoutMs);
     return failure;
+  }
+
+  kill(): void {
+    if (this.child instanceof Child) this.child.kill();
+    else void this.child.end();
   }
 
   #readTraits(store: Store): void {
@@ -108,9 +121,10 @@ export class ActorProcess {
     this.#events.onConstructed(outcome);
   }
 
-  readonly #receive = dispatcher<Pick<WorkerReports, "called" | "threw" | "disposed">, [], FromWorker>(
+  readonly #receive = dispatcher<Pick<WorkerReports, "called" | "clock" | "threw" | "disposed">, [], FromWorker>(
     {
       called: report => this.#events.onCalled(report),
+      clock: report => this.timers.onClock(report),
       threw: report => this.#events.onThrew(report),
       disposed: ({ thrown }) => this.#disposed.resolve(thrown),
     },

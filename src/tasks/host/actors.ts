@@ -119,6 +119,10 @@ export class Actors {
     return (this.#entries.get(number) ?? this.#ending.get(number))?.host;
   }
 
+  groupOf(number: number): GroupHost | undefined {
+    return this.#groups.get(number);
+  }
+
   /** Includes the actors that take no more calls, but may be finishing theirs. */
   get hosts(): ActorHost[] {
     return [...this.#entries.values(), ...this.#ending.values()].map(({ host }) => host);
@@ -208,7 +212,8 @@ export class Actors {
     this.#watch();
     const id = { ...idOf(hosts[0]!), ...(token !== undefined && { token }) };
     if (group === undefined) return id;
-    return { ...id, number: group.number, actors: hosts.map(host => host.number), concurrency: concurrency * size! };
+    const actors = hosts.map(host => host.number);
+    return { ...id, number: group.number, actors, concurrency: concurrency * size!, isIdempotent: group.isIdempotent };
   }
 
   #checkGroup(size: number, { name }: ActorRules, { placement }: ActorCode): void {

@@ -60,6 +60,9 @@ export interface CallObserver {
   /** The call's `version` has changed. */
   onVersion(call: TaskCall): void;
   onEnd(job: Job): void;
+  /** For a call of an idempotent group of this node, whose actors may be on others. */
+  onGroupCall(group: number, call: MethodCall): void;
+  onGroupCallEnd(call: MethodCall): void;
   /** Only for actors on other nodes. */
   onActorCall(method: string, result: ObjectRef): void;
 }

@@ -145,7 +145,9 @@ export class TaskHost {
       nameOf: node => this.placement!.nameOf(node),
       hasEnded: client => this.clients.hasEnded(client),
       onAdd: () => (this.#deadlockWatch ??= watchDeadlocks(this, store)),
-      onFinished: ({ args, result, isReceived, client }, hasFailed) => {
+      onFinished: (call, hasFailed) => {
+        const { args, result, isReceived, client } = call;
+        if (call.loan?.isRetryable) this.observer?.onGroupCallEnd(call);
         this.countCall(client, hasFailed);
         // Even a freed object takes an entry of the object table while there are refs to it.
         if (isReceived || this.#ownsResults) for (const ref of [args, result]) this.release(ref);
@@ -324,10 +326,13 @@ export class TaskHost {
   callActor(actor: ActorAddress, call: MethodCall): void {
     if (call.needs !== undefined) this.scheduler.addConsumer(actor, call);
     if (this.#isRemote(actor)) {
-      this.observer?.onActorCall(call.method, call.result);
+      // The node that owns a group keeps its lineage.
+      if (!actor.isIdempotent) this.observer?.onActorCall(call.method, call.result);
       this.placement!.actorCalls.call(actor, call);
     } else {
       this.placement?.allowOverflow(call.needs);
+      const group = this.observer && this.actorRegistry.groupOf(actor.number);
+      if (group?.isIdempotent && group.actors[0]!.settings.placement) this.observer!.onGroupCall(actor.number, call);
       this.actorRegistry.call(actor.number, call);
     }
   }

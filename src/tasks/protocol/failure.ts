@@ -57,6 +57,13 @@ type Refusal = keyof typeof REFUSALS;
 /** The errors that the application caused, by cancelling a call or stopping an actor. */
 export const requestedErrors = new WeakSet<object>();
 
+const finalErrors = new WeakSet<object>();
+
+/** Whether a call has failed because no actor is left to run it, and not because one died while it ran. */
+export function isActorGone(error: unknown): boolean {
+  return finalErrors.has(error as object);
+}
+
 /** Names a process of this node in a message. */
 export function processText(pid: number): string {
   return `process ${pid}${thisNode.name === undefined ? "" : ` on node ${thisNode.name}`}`;
@@ -76,6 +83,8 @@ export interface FailureData extends TaskPlace {
   readonly cause?: unknown;
   /** See `requestedErrors`. */
   readonly isRequested?: boolean | undefined;
+  /** See `isActorGone`. */
+  readonly isFinal?: boolean | undefined;
   /** The position of the failed item in a chunk of a map. */
   readonly index?: number;
 }
@@ -91,6 +100,7 @@ export function failedTask(data: FailureData): never {
   const Failure = Object.hasOwn(KINDS, kind) ? KINDS[kind as keyof typeof KINDS] : TaskError;
   const error = new Failure(message, { task, pid, node }, cause);
   if (isRequested) requestedErrors.add(error);
+  if (data.isFinal) finalErrors.add(error);
   throw index === undefined ? error : Object.assign(error, { index });
 }
 

@@ -397,9 +397,13 @@ const isSubmit = is.object({
   actorCall: is.optional(is.count),
 });
 
-/** An actor's number on its host, and the host's node if it is in a cluster. */
+/** An actor's number on its host, the host's node if it is in a cluster, and whether it is an idempotent group. */
 export type ActorAddress = is.Shape<typeof isActorAddress>;
-const isActorAddress = is.object({ number: is.count, node: is.optional(is.string) });
+const isActorAddress = is.object({
+  number: is.count,
+  node: is.optional(is.string),
+  isIdempotent: is.optional(is.boolean),
+});
 
 /** Identifies an actor in messages. */
 export interface ActorId extends ActorAddress {
@@ -541,6 +545,8 @@ export interface WorkerReports {
   isFull: { isFull: boolean };
   /** Calls that an actor has finished, and those of them that have `failed`. */
   called: { called: readonly number[]; failed?: readonly number[] | undefined };
+  /** The call with this number runs, with `leftMs` of its timeout. Without that, it has ended or waits for its reader. */
+  clock: { clock: number; timeoutMs: number; leftMs?: number | undefined };
   /** A method of a server's actor has thrown. */
   threw: { threw: string; error: ErrorText; durationMs: number };
   /** An actor's dispose method has returned or thrown. */

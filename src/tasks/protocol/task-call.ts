@@ -82,6 +82,8 @@ export interface MethodCall {
   readonly client?: number | undefined;
   /** For a call from another node, runs instead of freeing its refs. `isReturned` means that the call never started. */
   readonly onEnd?: (isReturned: boolean, hasFailed: boolean) => void;
+  /** For a call from the node that owns the actor, reports that it has exceeded its timeout. */
+  readonly onExpired?: (timeoutMs: number) => void;
   /** Set if the call is a group's. */
   readonly loan?: Loan | undefined;
 }
@@ -132,5 +134,6 @@ export interface ActorJob {
   callOf?(number: number): MethodCall | undefined;
   /** Called for a group's call that the actor on the other node cannot finish. */
   onReturned?(number: number, mayHaveStarted: boolean): void;
+  onExpired?(number: number, timeoutMs: number): void;
   onCalled?(number: number, hasFailed: boolean, collect: (call: MethodCall) => void): void;
 }

@@ -221,6 +221,7 @@ export class WorkerProcess implements Executor {
       retire: () => this.#host.emit({ type: "retire", worker: this.#worker }),
       stale: ({ stale }) => this.#onStale(stale),
       called: ignore,
+      clock: ignore,
       threw: ignore,
       disposed: ignore,
     },

@@ -28,6 +28,7 @@ import {
 } from "../protocol/messages.ts";
 import { resultsOf } from "../protocol/task-call.ts";
 import { ACTOR_MESSAGE_POLL_MS, ACTOR_REPORT_DELAY_MS } from "../timeouts.ts";
+import { CallClock } from "./call-clock.ts";
 import { importModule } from "./import-module.ts";
 import { outsideReplay } from "./replay.ts";
 import { runCall } from "./run-call.ts";
@@ -233,19 +234,25 @@ export class ActorRunner {
       throw new TypeError(`"${method}" returned an iterator, but the handle knows no such generator method. ${advice}`);
     };
     const task = `${this.#message.type}.${method}`;
+    let clock: CallClock | undefined;
     const call = {
       task,
       args: refsOf(this.#store).borrowAt(args),
       copiedArgs,
       makeRoom: this.#moveQueuedArguments,
       results: resultsOf(queued).map(words => refsOf(this.#store).borrowAt(words)),
-      onPause: first && (() => this.#watchPause(task)),
+      onPause: first && (() => this.#watchPause(task, clock)),
       mayRetry: false,
       retriesOnCrash: queued.isRetryable === true,
       assignment: this.#assignmentOf(job),
       onFailure: this.#message.reportsErrors ? this.#errorReporter(task) : undefined,
       // A caller that gives up fails the result first. Its cancellation may still be on the way.
-      mayStart: () => pendingOf(this.#store).isPending(refAt(result)),
+      mayStart: (timeoutMs: number | undefined) => {
+        if (!pendingOf(this.#store).isPending(refAt(result))) return false;
+        if (timeoutMs !== undefined) clock = new CallClock(job, timeoutMs, this.#send);
+        clock?.start();
+        return true;
+      },
     };
     const cancellation = new Cancellation();
     this.#running.set(job, cancellation);
@@ -254,6 +261,7 @@ export class ActorRunner {
       return this.#next();
     }
     const outcome = await runCall(this.#store, call, { run: invokeMethod, options: {} }, cancellation);
+    clock?.stop();
     if (outcome === "cancelled") {
       if (this.#object === undefined) return; // The host reports why the actor has stopped.
       rejectResults(this.#store, call.results, cancelledCall(task, process.pid));
@@ -269,7 +277,7 @@ export class ActorRunner {
   }
 
   // A reader that awaits another call of this actor within its loop would otherwise hang silently.
-  #watchPause(task: string): () => void {
+  #watchPause(task: string, clock: CallClock | undefined): () => void {
     const check = () => {
       const [next] = this.#queue;
       if (next === undefined || this.#pausedCount < this.#message.concurrency) return;
@@ -279,7 +287,9 @@ export class ActorRunner {
     };
     const timer = startInterval(check, timeouts.actorWarningMs).unref();
     this.#pausedCount++;
+    clock?.stop();
     return () => {
+      clock?.start();
       this.#pausedCount--;
       timer.cancel();
     };

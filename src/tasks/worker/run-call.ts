@@ -42,7 +42,7 @@ export interface RunnableCall extends Pick<UsedArguments, "makeRoom">, Pick<Pend
   /** Whether the task is retried if this process dies. */
   readonly retriesOnCrash?: boolean;
   /** Called once the arguments are ready, just before the function. Returns false if the call was cancelled. */
-  readonly mayStart?: () => boolean;
+  readonly mayStart?: (timeoutMs: number | undefined) => boolean;
   /** Returns false if the call was recalled before it started. Its arguments may be gone, and it may run elsewhere. */
   readonly mayFail?: () => boolean;
   /** Called if the results are stored without a wait. Other calls may block the thread before `runCall` resolves. */
@@ -125,7 +125,7 @@ async function callFunction(
   if (!each && list.some(one => one instanceof ObjectRef)) values = await resolveArguments(store, list, cancellation);
   const turn = ownTurn();
   if (turn !== undefined) await turn;
-  if (cancellation.isAborted || mayStart?.() === false) return undefined;
+  if (cancellation.isAborted || mayStart?.(stored.timeoutMs) === false) return undefined;
   const isList = results.length > 1 || (!each && (stored.returns ?? options.returns) === 1);
   const { context } = stored;
   const errors: unknown[] | undefined = context && [];

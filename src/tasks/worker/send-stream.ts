@@ -1,5 +1,8 @@
+import { whenAborted } from "../../base/async/race.ts";
 import { Code } from "../../native/code.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { ignore } from "../../rpc/dispatch.ts";
+import { inEmptyContext } from "../../runtime/context/empty-context.ts";
 import { startInterval } from "../../runtime/time/clock.ts";
 import { gateOf, maintenanceOf, pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
@@ -60,6 +63,15 @@ export async function sendStream(
     gateOf(store).tryNow(() => store.closed || maintenanceOf(store).reap());
     shouldStop();
   }, UNREAD_STREAM_POLL_MS).unref();
+  const ended = new AbortController();
+  // Outside the task's context, where the wait would make the task count as blocked.
+  const abortIfLeft = (gate: ObjectRef) =>
+    inEmptyContext(() =>
+      store.get(gate, { signal: ended.signal }).then(goesOn => goesOn || cancellation.abort(), ignore),
+    );
+  // A call that has been failed for its timeout may never yield again, and its reader would wait for that.
+  const wakeReader = () => count > 0 && isStored(store, end) && pendingOf(store).fail(cell, Code.LOST);
+  const forgetSignal = whenAborted(cancellation.signal, () => gateOf(store).run(wakeReader, ignore));
   try {
     while (!shouldStop() && !hasLeft()) {
       const turn = ownTurn();
@@ -78,7 +90,10 @@ export async function sendStream(
       const next = pendingOf(store).promise();
       const isCheckpoint = group.count === MAX_GROUP_LENGTH || isLarge(group.bytes + bytes);
       const last = isCheckpoint ? checkpoint : undefined;
-      if (isCheckpoint) checkpoint = pendingOf(store).promise();
+      if (isCheckpoint) {
+        checkpoint = pendingOf(store).promise();
+        void abortIfLeft(checkpoint);
+      }
       group = isCheckpoint ? { count: 1, bytes } : { count: group.count + 1, bytes: group.bytes + bytes };
       count++;
       await fulfilWhenFits(store, cell, {
@@ -105,6 +120,8 @@ export async function sendStream(
     }
   } finally {
     poll.cancel();
+    ended.abort();
+    forgetSignal();
   }
   const failCancelled = (ref: ObjectRef, why: string) => {
     const message = `task "${task}" was cancelled: ${why}`;
