@@ -862,6 +862,12 @@ PLASMID_API int32_t plasmid_wake_count(plasmid_store *store);
 /* Lets another thread run on this core, if one is ready. Returns 0. */
 PLASMID_API int32_t plasmid_yield(void);
 
+/* Sleeps while a word in shared memory is `seen`, for at most `timeout_us`. It may return early. Returns 0. */
+PLASMID_API int32_t plasmid_futex_wait(uint32_t *word, uint32_t seen, uint32_t timeout_us);
+
+/* Wakes a thread that sleeps in plasmid_futex_wait on this word. Returns 0. */
+PLASMID_API int32_t plasmid_futex_wake(uint32_t *word);
+
 /* Asks all processes, and all threads of this one, for a garbage collection, which may free space. */
 PLASMID_API int32_t plasmid_request_collection(plasmid_store *store);
 

@@ -108,6 +108,8 @@
 	ROW(plasmid_set_polled, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(u32, 1))) \
 	ROW(plasmid_wake_count, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_yield, 1, i32, ()) \
+	ROW(plasmid_futex_wait, 3, i32, (ARGUMENT(ptr, 0), ARGUMENT(u32, 1), ARGUMENT(u32, 2))) \
+	ROW(plasmid_futex_wake, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_waiter_begin, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(u32, 1))) \
 	ROW(plasmid_waiter_end, 3, i32, (ARGUMENT(ptr, 0), ARGUMENT(u32, 1), ARGUMENT(u32, 2))) \
 	ROW(plasmid_waiters_check, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(u32, 1))) \

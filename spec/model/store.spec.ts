@@ -113,7 +113,7 @@ describe.skipIf(spin === null)("two processes in their lanes, one of which may b
 });
 
 describe.skipIf(spin === null)(
-  "a sender that may be killed at any step, and a receiver that starts and stops polling",
+  "a sender that may be killed at any step, and a receiver that polls, naps and sleeps",
   () => {
     test("deliver every message once, whole and in order", async () => {
       const { errors, states } = await check("0", "-O0", "", linkModel);
@@ -121,7 +121,7 @@ describe.skipIf(spin === null)(
       expect(states).toBeGreaterThan(1e3);
     }, 300_000);
 
-    test("the model has 9 mutants", () => expect(linkMutants.length).toBe(9));
+    test("the model has 12 mutants", () => expect(linkMutants.length).toBe(12));
 
     for (const { name, number, planted } of linkMutants) {
       test(`the model fails if ${planted} (${name})`, async () => {

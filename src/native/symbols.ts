@@ -122,6 +122,8 @@ export const SIGNATURES = {
   plasmid_set_polled: { args: ["ptr", "u32"], returns: "i32" },
   plasmid_wake_count: { args: ["ptr"], returns: "i32" },
   plasmid_yield: { args: [], returns: "i32" },
+  plasmid_futex_wait: { args: ["ptr", "u32", "u32"], returns: "i32" },
+  plasmid_futex_wake: { args: ["ptr"], returns: "i32" },
   plasmid_waiter_begin: { args: ["ptr", "u32"], returns: "i32" },
   plasmid_waiter_end: { args: ["ptr", "u32", "u32"], returns: "i32" },
   plasmid_waiters_check: { args: ["ptr", "u32"], returns: "i32" },

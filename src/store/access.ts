@@ -69,7 +69,7 @@ export function pendingOf(store: GatedStore): PendingObjects {
 }
 
 export interface ValueAccess {
-  readonly codec: Pick<ObjectCodec, "preserve" | "importWith" | "busy" | "reentrant"> & {
+  readonly codec: Pick<ObjectCodec, "preserve" | "decodeInline" | "importWith" | "busy" | "reentrant"> & {
     readonly encoder: Pick<ObjectEncoder, "encodeCopy" | "withEncoded">;
     readonly decoder: Pick<
       ObjectDecoder,
@@ -108,7 +108,7 @@ export interface Attachment {
   readonly segment: Pick<Segment, "directory" | "spills" | "capacityMiB">;
   readonly gc: Pick<Governor, "mode" | "onRequest" | "collectAll">;
   readonly waits: Pick<WaitQueue, "poll" | "pollingOption" | "usesPoller">;
-  readonly pendingReads: Pick<PendingReads, "beforeBlocking" | "isReading">;
+  readonly pendingReads: Pick<PendingReads, "beforeBlocking" | "isReading" | "retry">;
   readonly reclaimer: Pick<SpaceReclaimer, "progress" | "overflow" | "reuse">;
   readonly spilled: Pick<SpilledObjects, "copyWhenFull" | "readsFromDisk">;
   clusterNames: ClusterNames | undefined;

@@ -129,6 +129,9 @@ export const REMOTE_SIZE_INTERVAL_MS = 100;
 
 // Polling and retries
 
+/** How long an idle worker blocks its thread until the next call, before it returns to its event loop. */
+export const NAP_MICROSECONDS = 500;
+
 /** How often the host checks on a worker with queued or timed tasks. Tasks that take longer are sent one at a time. */
 export const WORKER_POLL_MS = 10;
 

@@ -388,6 +388,16 @@ PLASMID_API int32_t plasmid_yield(void) {
 	return 0;
 }
 
+PLASMID_API int32_t plasmid_futex_wait(uint32_t *word, uint32_t seen, uint32_t timeout_us) {
+	pm_futex_wait(word, seen, (uint64_t)timeout_us * 1000u);
+	return 0;
+}
+
+PLASMID_API int32_t plasmid_futex_wake(uint32_t *word) {
+	pm_futex_wake(word, 1);
+	return 0;
+}
+
 /* Starts watching for freed space: the next plasmid_wait_space returns at once if any is freed from now on. See
  * pm_space_released. */
 static void watch_space(plasmid_store *store) {

@@ -82,13 +82,14 @@ test.each([false, true])("a call that is refused releases each of its entries on
   const filler = isFull ? fill(pool.store) : undefined;
   while (isFull && attempt(() => pool.store.put("x".repeat(500), { pin: true })) !== undefined);
   const forget = spyOn(refsOf(pool.store), "forget");
-  const refused = pool.run(echo.with({ resources: { gpu: 1 } }), "x".repeat(1000) as never);
+  // Smaller arguments would need no object.
+  const refused = pool.run(echo.with({ resources: { gpu: 1 } }), "x".repeat(5000) as never);
   expect(pool.progress().waiting).toBe(Number(isFull));
   filler?.[Symbol.dispose]();
   await expect(refused).rejects.toThrow("gpu");
   const tokens = forget.mock.calls.flat();
   expect(tokens).toEqual([...new Set(tokens)]);
-  expect([...pool.store.objects()].filter(({ bytes }) => bytes >= 1000 && bytes < 2000)).toEqual([]);
+  expect([...pool.store.objects()].filter(({ bytes }) => bytes >= 5000 && bytes < 6000)).toEqual([]);
 });
 
 describe("a call", () => {

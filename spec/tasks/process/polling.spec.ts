@@ -45,7 +45,6 @@ describe.skipIf(Math.min(availableParallelism(), cpuQuota()) < 2)("while calls f
   test("the host polls for their replies, and stops when they end", async () => {
     await using pool = await openPool();
     const marks = await addUntilPolled(pool);
-    // Messages of both sizes, and so on both paths.
     const results = await Promise.all([pool.run(tasks.add, 1, 1), pool.map(tasks.lengthOf, Array(50).fill([1]))]);
     expect(results).toEqual([2, Array(50).fill(1)]);
     await until(() => marks.mock.calls.at(-1)![0] === false);
@@ -69,11 +68,12 @@ describe.skipIf(Math.min(availableParallelism(), cpuQuota()) < 2)("while calls f
     });
   });
 
-  test("a get polls for the result of an actor, whose calls stay in order", async () => {
-    await using _pool = await openPool();
+  test.each(["value", "ref"])("a caller polls for the %s from an actor, whose calls stay in order", async form => {
+    await using pool = await openPool();
     await using counter = await tasks.Counter.create();
     let count = 0;
-    await callUntilPolled(WakeLoop, async () => expect(await counter.add(1)).toBe(++count));
+    const add = () => (form === "ref" ? pool.get(counter.call.add(1)) : counter.add(1));
+    await callUntilPolled(form === "ref" ? WakeLoop : MessageLink, async () => expect(await add()).toBe(++count));
     const later = Array.from({ length: 200 }, async (_, i) => Bun.sleep(i % 2).then(() => [++count, counter.add(1)]));
     for (const [expected, result] of await Promise.all(later)) expect(await result).toBe(expected as number);
   });

@@ -130,6 +130,7 @@ export function scenarioOf(random: Random): Scenario {
     incidents,
     failedStarts: isInline ? 0 : pick(0, 0, 0, 0, 1, 2, 3 * slots),
     isUrgent: !isInline && oneIn(4),
+    seemsTiny: lastId % 3 === 0,
     storeBytes: 10 * (lastId + 1),
   };
   if (isInline || !oneIn(3)) return scenario;

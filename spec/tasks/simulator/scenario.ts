@@ -65,6 +65,8 @@ export interface Scenario {
   readonly storeBytes?: number;
   /** The host blocks its thread after each dispatch, so tasks share workers rather than wait for new ones. */
   readonly isUrgent?: boolean;
+  /** The host expects every task to take less time than waking a worker. */
+  readonly seemsTiny?: boolean;
   /** The tasks are plain, nothing fails, and no message is late. */
   readonly isGraph?: boolean;
   /** A task that has not ended by this time hangs. */

@@ -60,6 +60,7 @@ function validateWorker(worker: Worker, all: readonly Job[]): void {
   check(worker.phase !== "starting" || jobs.length === 0, "the jobs of a starting worker");
   check(worker.light === count(jobs, job => job.cpus === 0), "the count of jobs without a slot");
   check(worker.isolated === count(jobs, job => job.isIsolated), "the count of isolated jobs");
+  check(worker.expectedUs === jobs.reduce((sum, job) => sum + job.expectedUs, 0), "the expected time");
   check(worker.watched === count(jobs, job => isWatched(job) && isUnconfirmed(job.state)), "the count of watched jobs");
   check(worker.wide === undefined || jobs.includes(worker.wide), "the wide job of a worker");
   check(worker.openProbes >= 0, "the count of probes");

@@ -198,6 +198,8 @@ export class World extends Pool<TrackedCall> {
       const job = new Job(this.calls.size + 1, given, owner, parent?.number, parentJob);
       const isInherited = job.owner === (parentJob?.owner ?? owner) && job.cpus === (given.options.cpus ?? 1);
       check(isInherited && job.priority === (options.priority ?? parentJob?.priority ?? 0), () => `wrong job: ${name}`);
+      // The estimate may be wrong, so it has nothing to do with the program.
+      if (this.scenario.seemsTiny) job.expectedUs = 1 + (job.number % 4) * 16;
       call.job = job;
       call.parent = parentJob;
       this.calls.set(job, call);

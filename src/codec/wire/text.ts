@@ -10,6 +10,7 @@ export const utf8Write = Buffer.prototype.utf8Write as (this: Uint8Array, text: 
 export const utf8Slice = Buffer.prototype.utf8Slice as (this: Uint8Array, start: number, end: number) => string;
 /** Decodes bytes that are known to be ASCII. */
 export const latin1Slice = Buffer.prototype.latin1Slice as (this: Uint8Array, start: number, end: number) => string;
+export const latin1Write = Buffer.prototype.latin1Write as (this: Uint8Array, text: string, offset: number) => number;
 const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** Returns the UTF-8 byte length. A lone surrogate counts as three bytes. */

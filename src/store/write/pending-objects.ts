@@ -4,6 +4,7 @@ import { REF_WORDS, type RefId, writeRef } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import { privateCopy } from "../../object/encoded.ts";
+import { MAX_INLINE_BYTES } from "../../object/inline-ref.ts";
 import { type EncodedObject, Items, payloadBytes } from "../../object/item.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
 import { releaseParts } from "../../object/parts.ts";
@@ -22,6 +23,9 @@ const SMALL_BYTES = 4096;
 /** Scratch space for `isPending`, which runs for every actor call. */
 const QUERIED_REF = new Int32Array(REF_WORDS);
 const QUERIED_STATE = new Int32Array(1);
+
+/** Gets a small encoded value in place of the store, and returns whether it has taken it. */
+export type Inliner = (encoded: string) => boolean;
 
 /** Objects whose ref exists before their value does: the results of tasks, and the objects of other nodes. */
 export class PendingObjects {
@@ -130,9 +134,9 @@ export class PendingObjects {
     }
   }
 
-  /** Like `fulfil`, but waits asynchronously for space. */
-  fulfilAsync(ref: ObjectRef, value: unknown, options: SpaceOptions): boolean | Promise<boolean> {
-    const object = this.#beginFulfil(ref, value);
+  /** Like `fulfil`, but waits asynchronously for space. If `inline` takes the value, the object stays pending. */
+  fulfilAsync(ref: ObjectRef, value: unknown, options: SpaceOptions, inline?: Inliner): boolean | Promise<boolean> {
+    const object = this.#beginFulfil(ref, value, inline);
     if (typeof object === "boolean") return object;
     if (object.parts === undefined) return this.#fulfilWhenFits(ref, object, options);
     return this.#objects.parts.writeThen(object, options, () => this.#fulfilWhenFits(ref, object, options));
@@ -160,9 +164,11 @@ export class PendingObjects {
   }
 
   // Stores a small value right away. For any other, returns the encoded object.
-  #beginFulfil(ref: ObjectRef, value: unknown): boolean | EncodedObject {
-    if (this.#codec.busy) return this.#codec.reentrant(() => this.#beginFulfil(ref, value));
+  #beginFulfil(ref: ObjectRef, value: unknown, inline?: Inliner): boolean | EncodedObject {
+    if (this.#codec.busy) return this.#codec.reentrant(() => this.#beginFulfil(ref, value, inline));
     const encoded = this.#codec.encoder.encodeSmall(value);
+    if (typeof encoded === "number" && encoded <= MAX_INLINE_BYTES && inline?.(this.#codec.takeInline(encoded)))
+      return true;
     if (typeof encoded === "number" && encoded <= SMALL_BYTES) {
       this.#reclaimer.reuse.requestedBytes += encoded;
       const code = this.#segment.byRef.fulfil(ref, encoded);

@@ -8,6 +8,7 @@ import { isOutOfSpace } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import { EncodedCopy } from "../../object/encoded.ts";
+import { InlineRef, MAX_INLINE_BYTES } from "../../object/inline-ref.ts";
 import { type EncodedObject, type EncodedValue, payloadBytes, SmallItem } from "../../object/item.ts";
 import { MessageMemory } from "../../object/message-memory.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
@@ -35,9 +36,10 @@ export type DeferredPut = EncodedCopy | Promise<ObjectRef> | ObjectRef;
 
 /**
  * What `putWhenFits` does with a value. In a full store, "wait" returns a promise, and "block" blocks and throws like
- * `put`, unless the value can overflow. "copy" stores nothing, and returns an `EncodedCopy`.
+ * `put`, unless the value can overflow. "copy" stores nothing, and returns an `EncodedCopy`. "inline" returns an
+ * `InlineRef` for a small value without buffers or refs, and otherwise is like "wait".
  */
-export type PutMode = "wait" | "block" | "copy";
+export type PutMode = "wait" | "block" | "copy" | "inline";
 
 export interface PutWhenFitsOptions extends SpaceOptions {
   /** Allows a `BareRef` to be returned for a small object. */
@@ -244,6 +246,7 @@ export class Writer {
       const mode = modeFor?.(typeof encoded === "number" ? encoded : payloadBytes(encoded)) ?? "wait";
       if (mode === "copy") return new EncodedCopy(objectOf(this.#segment, encoded, 0));
       if (typeof encoded === "number") {
+        if (mode === "inline" && encoded <= MAX_INLINE_BYTES) return new InlineRef(codec.takeInline(encoded));
         const token = this.#core.plasmid_put_small(this.#at, encoded);
         if (token > 0) return options.isBare ? this.#refs.bare(token) : this.#refs.adopt(token);
       }

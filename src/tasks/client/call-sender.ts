@@ -43,7 +43,7 @@ export class CallSender {
     outbox.window.concurrency = concurrency;
     if (kind === "call" && !outbox.isEmpty && !this.#hasRoomForRefs(outbox))
       throw new TaskQueueFullError(this.#maxObjects / ENTRIES_PER_CALL, "actor refs");
-    const { put, bytes } = isRef(list) ? { put: list, bytes: 0 } : outbox.put(list, kind === "submit");
+    const { put, bytes } = isRef(list) ? { put: list, bytes: 0 } : outbox.put(list, kind);
     try {
       if (isRef(put) && outbox.trySend(request, put, bytes)) return undefined;
     } catch (error) {

@@ -3,6 +3,7 @@ import { isCallback } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
+import { InlineRef } from "../../object/inline-ref.ts";
 import { holdRefs, isRef, type ObjectRef } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { pendingOf, refsOf } from "../../store/access.ts";
@@ -10,7 +11,7 @@ import type { Store } from "../../store/store.ts";
 import type { ValueOf } from "../../store/target.ts";
 import { beginWait } from "../../store/wait/thread-waits.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
-import { discard, holdArguments, pendingRefs } from "../protocol/arguments.ts";
+import { discard, holdArguments, pendingRefs, readValue } from "../protocol/arguments.ts";
 import { TaskQueueFullError, UnfinishedCallsError } from "../protocol/errors.ts";
 import {
   type ActorAddress,
@@ -58,6 +59,10 @@ import {
 } from "./task.ts";
 import { TaskCalls } from "./task-calls.ts";
 
+/** The calls in flight carry about this many bytes in their messages, so that those fit into the ring of one process. */
+const MAX_INLINE_IN_FLIGHT = 64 * 1024;
+const CALL_MESSAGE_BYTES = 128;
+
 /**
  * The pool API that is available both in applications and inside tasks.
  *
@@ -92,6 +97,7 @@ export abstract class PoolClient implements TaskPool {
     store: () => this.store,
     limit: () => this.queueLimit,
     isHost: () => this.isHost,
+    mayInline: bytes => this.isHost && (this.#awaitedCount + 1) * (bytes + CALL_MESSAGE_BYTES) <= MAX_INLINE_IN_FLIGHT,
     isIdle: () => this.isHost && this.unfinishedCount === 0,
     runningCount: () => this.ask("countRunning", currentJob() ?? 0).catch(() => 0),
     onUndeferred: () => this.tasks.wake(1),
@@ -101,6 +107,8 @@ export abstract class PoolClient implements TaskPool {
   readonly signals: Signals = new Signals(this);
   /** @internal */
   protected readonly tasks: TaskCalls = new TaskCalls(this);
+  /** The number of calls whose values are being waited for. */
+  #awaitedCount = 0;
 
   /** @internal Whether the host is a cluster node, so tasks may run on other nodes. */
   get isNode(): boolean {
@@ -180,12 +188,14 @@ export abstract class PoolClient implements TaskPool {
     const needs = pending.length === 0 ? undefined : pending.map(ref => refsOf(this.store).borrow(ref));
     const [caller, actorCall] = [currentCaller(), currentContext()?.call];
     let stored: ObjectRef | undefined;
+    const ended = kind === "run" && this.isHost ? Promise.withResolvers<string | undefined>() : undefined;
+    const onReply = ended?.resolve;
     const send = (args: ObjectRef) => {
       stored = args;
       const first = results[1] && refsOf(this.store).borrow(results[1]);
       this.sendCall(
         { number, node, isIdempotent },
-        { method, args, needs, result: results[0]!, first, actorCall, caller },
+        { method, args, needs, result: results[0]!, first, actorCall, caller, onReply },
       );
     };
     const resultCount = form === "stream" ? 2 : 1;
@@ -199,8 +209,9 @@ export abstract class PoolClient implements TaskPool {
       throw this.shutdown.failures.note(error);
     }
     // Release the ref explicitly, or the freed arguments would occupy a table entry until the next GC.
-    if (sent !== undefined) return this.#valueOf(sent, results).finally(() => stored?.[Symbol.dispose]());
-    if (kind === "run") return this.#valueOf(results[0]!, results);
+    if (sent !== undefined)
+      return this.#valueOf(sent, results, ended?.promise).finally(() => stored?.[Symbol.dispose]());
+    if (kind === "run") return this.#valueOf(results[0]!, results, ended?.promise);
     this.shutdown.unread.watch(results[0]!, results, limits?.signal);
     if (form === "call") return results[0]!;
     return new RefStream(results[0] as ObjectRef<number>, results[1] as ObjectRef<StreamCell>, this, key);
@@ -311,7 +322,7 @@ export abstract class PoolClient implements TaskPool {
     try {
       const { task: called, options } = unbind(task, "run", this);
       this.shutdown.checkAccepts(this);
-      const ended = this.isHost ? Promise.withResolvers<void>() : undefined;
+      const ended = this.isHost ? Promise.withResolvers<string | undefined>() : undefined;
       const inputs = this.tasks.inputsOf(args);
       const call = { task: called, inputs, options, kind: "run" as const, bareResults, onEnd: ended?.resolve };
       const submitted = this.tasks.submitWhenFits(call, this.tasks.listOf(called, options)(args));
@@ -325,17 +336,19 @@ export abstract class PoolClient implements TaskPool {
   async #valueOf(
     submitted: RefsOfCall | Promise<RefsOfCall>,
     bareResults: BareRef[],
-    ended?: Promise<void>,
+    ended?: Promise<string | undefined>,
     signal?: AbortSignal,
   ): Promise<unknown> {
+    this.#awaitedCount++;
     try {
       const refs = (submitted instanceof Promise ? await submitted : submitted) as ObjectRef | ObjectRef[];
       const { store } = this;
       if (ended !== undefined) {
         // Like `countAsWait`, without a second async function for each call. `ended` never rejects.
         const endWait = beginWait();
-        await ended;
+        const reply = await ended;
         endWait();
+        if (reply !== undefined) return await readValue(store, new InlineRef(reply));
       }
       // The first of several results is written last, so none is freed while the worker writes it.
       if (Array.isArray(refs)) await this.shutdown.track(store.wait([refs[0]!]), 0);
@@ -343,6 +356,7 @@ export abstract class PoolClient implements TaskPool {
     } catch (error) {
       throw this.shutdown.failures.note(withReason(error, signal));
     } finally {
+      this.#awaitedCount--;
       for (const result of bareResults) discard(result);
     }
   }

@@ -27,6 +27,8 @@ export interface SenderPool {
   limit(): number;
   /** See `PoolClient.isHost`. */
   isHost(): boolean;
+  /** Whether arguments of this size may travel in the message of a call that hands out no ref. */
+  mayInline(bytes: number): boolean;
   /** Whether no task can be about to free store space. */
   isIdle(): boolean;
   runningCount(): Promise<number>;
@@ -76,7 +78,8 @@ export class CallOutbox {
   }
 
   /** Stores the arguments of a new call if the window admits them, and otherwise copies them to private memory. */
-  put(list: unknown, isSubmit: boolean): { put: DeferredPut; bytes: number } {
+  put(list: unknown, kind: CallRequest["kind"]): { put: DeferredPut; bytes: number } {
+    const isSubmit = kind === "submit";
     const { window } = this;
     let bytes = 0;
     const put = valuesOf(window.store).writer.putWhenFits(list, this.#wait, size => {
@@ -84,6 +87,7 @@ export class CallOutbox {
       const isExempt = isSubmit && (size < MIN_DEFERRED_BYTES || attachmentOf(window.store).segment.spills);
       bytes = isExempt ? 0 : size;
       if (!this.isEmpty || !(isExempt || window.admits(bytes))) return "copy";
+      if (kind === "run" && this.#pool.mayInline(size)) return "inline";
       // `submit` throws for a full store, unless a task may be about to free space.
       return isSubmit && (isExempt || bytes > window.capacity || this.#pool.isIdle()) ? "block" : "wait";
     });

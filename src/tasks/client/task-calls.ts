@@ -40,7 +40,7 @@ interface Submission {
   /** If set, the results are `BareRef`s, and are added to this list for the caller to release. */
   readonly bareResults?: BareRef[];
   /** See `TaskCall.onEnd`. */
-  readonly onEnd?: (() => void) | undefined;
+  readonly onEnd?: TaskCall["onEnd"];
   /** If it aborts while the call waits for room in the queue or the store, the call is not submitted. */
   readonly stopped?: AbortSignal;
 }

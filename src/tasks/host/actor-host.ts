@@ -1,15 +1,16 @@
 import { pause, race } from "../../base/async/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { warn } from "../../base/warnings.ts";
+import { InlineRef } from "../../object/inline-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { now, sleep, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { random } from "../../runtime/values/random.ts";
-import { type GatedStore, gateOf, pendingOf } from "../../store/access.ts";
+import { attachmentOf, type GatedStore, gateOf, pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { Child } from "../process/child.ts";
 import { workerVersionError } from "../process/worker-version.ts";
-import { errorIn, freeArguments, isPending } from "../protocol/arguments.ts";
+import { errorIn, freeArguments } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { ActorDiedError, TaskCancelledError, TaskError, WorkerDiedError } from "../protocol/errors.ts";
 import {
@@ -46,7 +47,7 @@ import { isFinal, type Job } from "../state-machine/job.ts";
 import { ACTOR_STOP_GRACE_MS, DRAIN_POLL_MS, REMOTE_ACTOR_STOP_MS } from "../timeouts.ts";
 import { type ActorExit, actorGone, DISPOSED, type EndedActor } from "./actor-exit.ts";
 import { ActorProcess, type ActorProcesses, type ProcessEvents } from "./actor-process.ts";
-import { ActorQueue, type Call } from "./actor-queue.ts";
+import { ActorQueue, type Call, hasResult } from "./actor-queue.ts";
 import { CallTimers } from "./call-timers.ts";
 import type { Client } from "./clients.ts";
 
@@ -251,10 +252,16 @@ export class ActorHost {
     if (this.isAvailable || !request.loan?.takeBack(false)) this.queue.add(request, !this.isInline);
   }
 
+  /** Brings `hasResult` up to date. */
+  takeReplies(): void {
+    this.#process?.takeReplies();
+  }
+
   /** Cancels the call with this result, whether or not it has started. Returns false if there is no such call. */
   cancel(store: Store, result: ObjectRef): boolean {
     const call = this.queue.find(result);
     if (call === undefined) return false;
+    this.takeReplies();
     if (!call.isCancelled) this.#recordTimeout(store, call);
     this.queue.cancel(store, call);
     if (call.state !== "sent") return true;
@@ -265,12 +272,14 @@ export class ActorHost {
 
   #expire(call: Call | undefined, timeoutMs: number): void {
     const expire = (store: Store) => {
-      if (call === undefined || call.isCancelled || !isPending(store, call.request.result)) return;
-      const { method, result, onExpired } = call.request;
+      this.takeReplies();
+      if (call === undefined || call.isCancelled || hasResult(store, call)) return;
+      const { method, result, onExpired, onReply } = call.request;
       // Only the actor's own node knows whether a generator has yielded.
       const results = this.isLocal ? resultsOf(call.request) : [result];
       rejectResults(store, results, cancelledCall(`${this.settings.type}.${method}`, this.#pid, timeoutMs));
       onExpired?.(timeoutMs);
+      onReply?.();
       this.cancel(store, result);
     };
     gateOf(this.#services.store).run(expire, ignore);
@@ -411,6 +420,7 @@ export class ActorHost {
       this.queue.keepSubtasks(CONSTRUCTOR_CALL);
       this.#open("process", outcome.value);
     },
+    onReply: (number, value) => this.queue.onReply(number, value),
     onCalled: ({ called, failed }) => {
       const time = now();
       for (const number of called) {
@@ -423,7 +433,7 @@ export class ActorHost {
     onExit: store => {
       const time = now();
       for (const call of this.#state.calls.values())
-        if (call.state === "sent" && !isPending(store, call.request.result)) this.queue.finish(call, time);
+        if (call.state === "sent" && hasResult(store, call)) this.queue.finish(call, time);
       const [{ reason }, { verdict }] = [this.#process!.child, this.#process!.timers];
       const failure = this.#startFailure?.data;
       this.#process = undefined;
@@ -531,17 +541,26 @@ export class ActorHost {
       for (const { number, request } of calls) this.#command({ call: number, request });
       return;
     }
+    let values = "";
+    for (const { request } of calls) if (request.args instanceof InlineRef) values += request.args.encoded;
     this.#process.child.send({
-      call: calls.map(({ number, request: { method, args, result, first, loan } }) => ({
+      call: calls.map(({ number, request: { method, args, result, first, loan, onReply } }) => ({
         job: number,
         method,
-        args: wordsOf(args),
+        args: args instanceof InlineRef ? args.encoded.length : wordsOf(args),
         result: wordsOf(result),
+        replies: onReply && true,
         first: first && wordsOf(first),
         ticket: loan?.ticket && wordsOf(loan.ticket),
         isRetryable: loan?.isRetryable || undefined,
       })),
+      values,
     });
+    const { child } = this.#process;
+    const { store } = this.#services;
+    // A thread that polls for several actors of a group would compete with them for the cores.
+    const { onReply, loan } = calls[0]!.request;
+    if (onReply && !loan && child instanceof Child && attachmentOf(store).waits.usesPoller) child.expectReply();
   }
 
   #command(command: ActorCommand): void {
@@ -584,7 +603,7 @@ export class ActorHost {
       },
     };
     const source = { module: this.#currentModule(module), task: type, ...(file !== undefined && { file }) };
-    const call = { ...source, ...placement!, args, results: [result], actor, onEnd: ended.resolve };
+    const call = { ...source, ...placement!, args, results: [result], actor, onEnd: () => ended.resolve() };
     // Pass 0 as the parent, so that the job is not counted among any client's top-level tasks.
     this.#services.submit(call, this.owner, 0);
     const job = this.#services.scheduler.producerOf(result);
@@ -619,4 +638,5 @@ export function refuseCall({ store, onFinished }: ActorServices, call: MethodCal
   rejectResults(store, resultsOf(call), actorGone(`${ended.type}.${call.method}`, ended));
   freeArguments(store, call.args);
   onFinished(call, true);
+  call.onReply?.();
 }

@@ -30,6 +30,7 @@ export interface ActorProcesses extends WorkerSettings {
 export interface ProcessEvents {
   /** Precedes `onExit`, unless the process has died in its constructor. */
   onConstructed(outcome: { readonly value: ActorTraits } | { readonly error: unknown }): void;
+  onReply(call: number, value: string): void;
   onCalled(report: WorkerReports["called"]): void;
   onThrew(report: WorkerReports["threw"]): void;
   onRequest(message: FromClient, from: Client): void;
@@ -78,6 +79,7 @@ export class ActorProcess {
     this.child = isInProcess()
       ? new InlineActor(inlineStore!, onMessage, onExit)
       : new Child(program, onOutput).open(open, onMessage, onExit);
+    if (this.child instanceof Child) this.child.onReply = events.onReply;
     if (keepAlive === false && this.child instanceof Child) this.child.unref();
     this.child.send({ actor: { ...message, made: wordsOf(made) } });
     const { signal } = this.#exit;
@@ -85,6 +87,11 @@ export class ActorProcess {
       .retry(store => store.wait([made], { signal }))
       .then(() => gate.retry(store => this.#readTraits(store)))
       .catch(error => void (signal.aborted || events.onConstructed({ error })));
+  }
+
+  /** See `Child.takeReplies`. */
+  takeReplies(): void {
+    if (this.child instanceof Child) this.child.takeReplies();
   }
 
   /** Runs the actor's dispose method, if it has one. Returns a message if that has failed. */

@@ -19,8 +19,15 @@ export interface Call extends QueuedCall {
   readonly request: MethodCall;
   /** Ends the wait for its arguments. */
   wait: AbortController | undefined;
+  /** Whether the actor has sent its result in place of storing it. */
+  hasReplied: boolean;
   /** Whether it was unfinished when its actor was stopped. */
   isAborted?: boolean;
+}
+
+/** Whether a call has its value or error, or has lost its result. The actor may not have reported it yet. */
+export function hasResult(store: GatedStore, { hasReplied, request }: Call): boolean {
+  return hasReplied || !isPending(store, request.result);
 }
 
 export interface QueueEvents {
@@ -41,6 +48,7 @@ export class ActorQueue {
   /** The subtasks of each unfinished call, by call number. */
   readonly #subtasks = new Map<number, PendingResults>();
   readonly #allSubtasks = new PendingResults();
+  readonly #replied: Call[] = [];
   #lastNumber = CONSTRUCTOR_CALL;
   /** The number of changes since the last `flush`. */
   #changes = 0;
@@ -63,6 +71,7 @@ export class ActorQueue {
       isCancelled: false,
       request,
       wait: undefined,
+      hasReplied: false,
     };
     this.state.add(call);
     this.#byResult?.set(idText(request.result), call);
@@ -89,7 +98,7 @@ export class ActorQueue {
     for (const call of this.state.calls.values()) {
       if (call.number > last.number || this.state.target !== "process") return;
       // A blocked thread cannot receive the actor's reports, so check the store for finished calls.
-      if (call.state === "sent" && !isPending(store, call.request.result)) this.finish(call, now());
+      if (call.state === "sent" && hasResult(store, call)) this.finish(call, now());
       if (call.caller !== last.caller || call.state === "sent" || call.state === "ended") continue;
       for (const ref of call.request.needs ?? []) outcomeOf(store, ref, Math.max(1, deadline - now()));
       this.state.resolve(call);
@@ -100,7 +109,11 @@ export class ActorQueue {
   /** Marks a call as cancelled, and ends it unless it has been sent. */
   cancel(store: Store, call: Call): void {
     // Keep the subtasks if the call has already returned a value. A stored error may be the caller's own cancellation.
-    if (this.#subtasks.has(call.number) && !("value" in (outcomeOf(store, call.request.result) ?? {})))
+    if (
+      this.#subtasks.has(call.number) &&
+      !call.hasReplied &&
+      !("value" in (outcomeOf(store, call.request.result) ?? {}))
+    )
       this.cancelSubtasks(call.number);
     call.isCancelled = true;
     if (call.state !== "sent") this.drop(call);
@@ -115,6 +128,20 @@ export class ActorQueue {
     this.cancelSubtasks(call.number);
     this.remove(call, "failed");
   }
+
+  /** The call ends in a microtask, because replies may be read in the middle of a put. */
+  onReply(number: number, value: string): void {
+    const call = this.state.calls.get(number);
+    if (call?.state !== "sent") return;
+    call.hasReplied = true;
+    if (this.#replied.push(call) === 1) queueMicrotask(this.#finishReplied);
+    call.request.onReply!(value);
+  }
+
+  readonly #finishReplied = (): void => {
+    const time = now();
+    for (const call of this.#replied.splice(0)) if (call.state === "sent") this.finish(call, time, false);
+  };
 
   finish(call: Call, time: number, hasFailed = this.#hasFailed(call)): void {
     this.state.finish(call, time);
@@ -133,7 +160,7 @@ export class ActorQueue {
       if (counts.running === this.state.concurrency) break;
       if (call.state !== "sent") continue;
       counts.waiting--;
-      const isDone = !isPending(this.#store, call.request.result);
+      const isDone = hasResult(this.#store, call);
       counts[isDone ? "done" : "running"]++;
       if (isDone && this.#hasFailed(call)) counts.failed++;
     }
@@ -159,8 +186,9 @@ export class ActorQueue {
 
   /** A "returned" call has not started, and goes back to the node that has sent it. */
   remove(call: Call, how: "done" | "failed" | "returned"): void {
-    const { args, onEnd } = call.request;
+    const { args, onEnd, onReply } = call.request;
     this.detach(call);
+    onReply?.();
     if (onEnd !== undefined) {
       onEnd(how === "returned", how === "failed");
     } else {

@@ -2,13 +2,13 @@ import { checkInteger } from "../../base/arguments.ts";
 import { runSteps } from "../../base/async/steps.ts";
 import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError, StoreDestroyedError } from "../../base/errors.ts";
-import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
-import { now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
+import { NO_REF, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
+import { coalesced, now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import { random } from "../../runtime/values/random.ts";
 import { type GatedStore, gateOf, inspectorOf, maintenanceOf, refsOf } from "../../store/access.ts";
 import type { Holder } from "../../store/admin/holders.ts";
 import type { Store } from "../../store/store.ts";
-import { freeArguments, isPending } from "../protocol/arguments.ts";
+import { freeArguments, isPending, isUnusable } from "../protocol/arguments.ts";
 import { nameTakenError } from "../protocol/failure.ts";
 import {
   type ActorId,
@@ -18,7 +18,7 @@ import {
   MAX_GROUP_SIZE,
 } from "../protocol/messages.ts";
 import type { MethodCall } from "../protocol/task-call.ts";
-import { UNREACHABLE_ACTOR_POLL_MS } from "../timeouts.ts";
+import { POOL_POLL_MS, UNREACHABLE_ACTOR_POLL_MS } from "../timeouts.ts";
 import type { EndedActor } from "./actor-exit.ts";
 import { GroupHost } from "./actor-group.ts";
 import { type ActorCondition, ActorHost, type ActorServices, type ActorSettings, refuseCall } from "./actor-host.ts";
@@ -303,12 +303,20 @@ export class Actors {
   call(actor: number, call: MethodCall): void {
     const target = this.#entries.get(actor)?.host ?? this.#groups.get(actor);
     if (target !== undefined) {
+      if (call.onReply !== undefined) this.#checkStoreLater();
       target.call(call);
       return;
     }
     const ended = this.#ended.get(actor) ?? { type: "?", why: "it has stopped, or its server has restarted", pid: 0 };
     refuseCall(this.#services, call, ended);
   }
+
+  // Like callers that wait in the store, those that wait for a reply must not outlast the store.
+  readonly #checkStoreLater = coalesced((): void => {
+    const calls = this.targets.values().flatMap(({ queue }) => queue.state.calls.values());
+    if (isUnusable(this.#store, NO_REF)) for (const { request } of calls) request.onReply?.();
+    else if (calls.some(({ request }) => request.onReply !== undefined)) this.#checkStoreLater();
+  }, POOL_POLL_MS);
 
   /** Cancels the call with this result. Returns false if no actor has it. */
   cancel(store: Store, result: ObjectRef): boolean {
@@ -322,7 +330,10 @@ export class Actors {
     for (const { queue } of groups) queue.flush();
     if (results.some(result => groups.some(({ queue }) => queue.find(result)))) return false;
     // Flush every queue, because a result may belong to a task that depends on an actor call.
-    for (const host of hosts) if (!host.isInline) host.queue.flush();
+    for (const host of hosts) {
+      host.takeReplies();
+      if (!host.isInline) host.queue.flush();
+    }
     const isSent = ({ queue, isInline }: ActorHost, result: ObjectRef) => {
       const call = queue.find(result);
       if (call !== undefined && !isInline) queue.flushBlocking(store, call, deadline);

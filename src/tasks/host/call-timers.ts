@@ -2,11 +2,10 @@ import { timeouts } from "../../base/timeouts.ts";
 import { warnOnce } from "../../base/warnings.ts";
 import { now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import type { GatedStore } from "../../store/access.ts";
-import { isPending } from "../protocol/arguments.ts";
 import type { WorkerReports } from "../protocol/messages.ts";
 import type { ActorState } from "../state-machine/actor.ts";
 import { DRAIN_POLL_MS, TIMEOUT_GRACE_MS } from "../timeouts.ts";
-import type { Call } from "./actor-queue.ts";
+import { type Call, hasResult } from "./actor-queue.ts";
 
 interface TimedActor {
   readonly store: GatedStore;
@@ -34,7 +33,7 @@ export class CallTimers {
     if (call === undefined || leftMs === undefined) return;
     // The actor itself reports the end of the time only if its thread is free.
     const isResponsive = leftMs === 0;
-    const { loan, method, result } = call.request;
+    const { loan, method } = call.request;
     // A blocked thread may be the fault of another call. After the kill, the group repeats each of them alone.
     const expire = () => {
       if (isResponsive || !loan?.isRetryable || !this.#hasNeighbours(call)) this.#actor.expire(call, timeoutMs);
@@ -46,7 +45,7 @@ export class CallTimers {
     const onIgnored = () => {
       expire();
       // It has returned, and another call has held up that report.
-      if (!call.isCancelled && !isPending(this.#actor.store, result)) return;
+      if (!call.isCancelled && hasResult(this.#actor.store, call)) return;
       if (loan?.isRetryable) {
         this.verdict = `it was killed, because a call of "${method}" ran for more than ${timeoutMs} ms`;
         kill(isResponsive ? now() + timeoutMs : 0);
@@ -68,7 +67,7 @@ export class CallTimers {
 
   #hasNeighbours(call: Call): boolean {
     const { state, store } = this.#actor;
-    const isRunning = (other: Call) => other.state === "sent" && isPending(store, other.request.result);
+    const isRunning = (other: Call) => other.state === "sent" && !hasResult(store, other);
     return state.concurrency > 1 && state.calls.values().some(other => other !== call && isRunning(other));
   }
 

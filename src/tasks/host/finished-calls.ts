@@ -1,4 +1,5 @@
 import { BareRef } from "../../object/bare-ref.ts";
+import { InlineRef } from "../../object/inline-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { type GatedStore, refsOf } from "../../store/access.ts";
 import { isPending, isStored } from "../protocol/arguments.ts";
@@ -14,6 +15,7 @@ export function releaseFinishedCalls({ scheduler, actorRegistry }: TaskHost, sto
   const weaken = (ref: ObjectRef) => (ref.handle === null ? ref : refs.borrow(ref));
   const releaseArguments = (call: { readonly args: ObjectRef }) => {
     const { args } = call;
+    if (args instanceof InlineRef) return call;
     if (args instanceof BareRef) refs.forget(args.token);
     else if (args.handle !== null) refs.release([args]);
     return Object.assign(call, { args: refs.borrow(args) });
@@ -21,13 +23,16 @@ export function releaseFinishedCalls({ scheduler, actorRegistry }: TaskHost, sto
   // A result can also be gone because its caller has freed it early. Only a `BareRef` is always read first.
   const hasFinished = (result: ObjectRef) =>
     result instanceof BareRef ? !isPending(store, result) : result.watcher?.hasEnded || isStored(store, result);
+  scheduler.takeReplies();
+  for (const host of actorRegistry.hosts) host.takeReplies();
   for (const { jobs } of scheduler.state.workers.values())
-    for (const { call } of jobs.values()) {
-      if (!hasFinished(call.results[0]!)) continue;
+    for (const { call, reply } of jobs.values()) {
+      if (reply === undefined && !hasFinished(call.results[0]!)) continue;
       releaseArguments(call);
       // In place, because the stack may still point to the array.
       Object.assign(call.results, call.results.map(weaken));
     }
-  for (const { request } of actorRegistry.sentCalls())
-    if (hasFinished(request.result)) Object.assign(releaseArguments(request), { result: weaken(request.result) });
+  for (const { request, hasReplied } of actorRegistry.sentCalls())
+    if (hasReplied || hasFinished(request.result))
+      Object.assign(releaseArguments(request), { result: weaken(request.result) });
 }

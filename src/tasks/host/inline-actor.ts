@@ -1,4 +1,4 @@
-import { dispatcher } from "../../rpc/dispatch.ts";
+import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import type { ActorCommands, FromWorker, ToWorker } from "../protocol/messages.ts";
 import { ActorRunner } from "../worker/actor-runner.ts";
@@ -31,11 +31,12 @@ export class InlineActor {
 
   readonly #dispatch = dispatcher<ActorCommands, [], ToWorker>({
     actor: ({ actor }) => {
-      this.#runner = new ActorRunner(this.#store, actor, this.#onMessage, () => {
+      const link = { send: this.#onMessage, reply: () => false, wake: ignore, onIdle: ignore };
+      this.#runner = new ActorRunner(this.#store, actor, link, () => {
         this.#hasEnded = true;
       });
     },
-    call: ({ call }) => this.#runner?.add(call),
+    call: message => this.#runner?.add(message),
     cancel: ({ cancel }) => this.#runner?.cancel(cancel),
     dispose: () => void this.#runner?.dispose(),
   });

@@ -188,6 +188,7 @@ export class TaskHost {
 
   /** Like `progress`, with the calls of this host's actors. */
   get progressWithCalls(): Progress {
+    for (const host of this.actorRegistry.hosts) host.takeReplies();
     const ofGroup = ({ queue }: GroupHost) => ({ waiting: queue.state.calls.size, running: 0, done: 0, failed: 0 });
     const parts = this.actorRegistry.targets.map(one => (one instanceof GroupHost ? ofGroup(one) : one.queue.progress));
     parts.push(this.progress);

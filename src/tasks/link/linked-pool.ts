@@ -117,6 +117,11 @@ export class LinkedPool extends PoolClient {
     this.request({ message, results: resultsOf(call), inputs: [args] });
   }
 
+  /** @internal Whether the host may not know of a call yet. */
+  get hasUnacknowledged(): boolean {
+    return this.#unacknowledged.length > 0;
+  }
+
   /** @internal */
   onTaken({ taken, otherWorkers }: HostEvents["taken"]): void {
     for (const { hold } of this.#unacknowledged.splice(0, taken)) hold?.[Symbol.dispose]();
@@ -197,6 +202,7 @@ export class LinkedPool extends PoolClient {
   /** @internal */
   flush(): void {
     const submitted = this.#submitted;
+    if (submitted.length === 0) return;
     this.#submitted = [];
     for (let at = 0; at < submitted.length; at += MAX_CALLS) {
       const hasNewCode = this.#loadCount !== definedTasks.loadCount || undefined;

@@ -6,6 +6,7 @@ import { InvalidArgumentError, PlatformError, VersionError } from "../../base/er
 import { PACKAGE_ROOT } from "../../base/package-root.ts";
 import { failure } from "../../native/failure.ts";
 import { symbols } from "../../native/symbols.ts";
+import { ignore } from "../../rpc/dispatch.ts";
 import { mapFile } from "../../runtime/core/ffi.ts";
 import { launchOf } from "../../runtime/process/launch.ts";
 import { isExecutable, isNodeExecutable, sleepSync } from "../../runtime/process/process.ts";
@@ -20,6 +21,7 @@ import { canShareWith, describeMismatch, type Release } from "../protocol/releas
 import { STATE_BYTES, WorkerState } from "../protocol/worker-state.ts";
 import { WORKER_EXIT_TIMEOUT_MS, WORKER_STOP_GRACE_MS } from "../timeouts.ts";
 import { BUNDLE_RULE, type Bundle, bundleAt, bundleStartTimeoutMs, ownBundle, SERVER_IN_WORKER } from "./bundle.ts";
+import { Doorbell } from "./doorbell.ts";
 import { flushRelays, logsStreams, type OutputListener, OutputRelay } from "./output-relay.ts";
 import { childMark, WORKER_SUFFIX, WORKER_VARIABLE } from "./worker-mark.ts";
 
@@ -183,6 +185,7 @@ export class Child {
   readonly #link = new MessageLink({
     sendByIpc: message => this.#sendByIpc(message),
     onMessage: message => this.#receive(message),
+    onReply: (call, value) => this.onReply(call, value),
     onDamage: () => this.kill(),
   });
   readonly #stderr: OutputRelay;
@@ -199,6 +202,8 @@ export class Child {
   #unchecked: string | undefined;
   /** Set if the process was killed because it has another sharing number. */
   versionError: VersionError | undefined;
+  /** Gets the encoded result of the job or call with this number. */
+  onReply: (call: number, value: string) => void = ignore;
 
   constructor(program: WorkerProgram = ownProgram(), onOutput?: OutputListener) {
     checkCanSpawn();
@@ -212,6 +217,10 @@ export class Child {
     this.#link.attach(memory, "host");
     this.state = new WorkerState(memory, LINK_BYTES);
     this.#inherited = { ...inherited, ...(program.sharesPackage && { sharesPackage: true }) };
+    const doorbell = new Doorbell(this.#link.onDoorbell);
+    using _button = { [Symbol.dispose]: () => closeFile(doorbell.button) };
+    using unlessSpawned = new DisposableStack();
+    unlessSpawned.defer(() => doorbell.close());
     this.#stderr = new OutputRelay("stderr", onOutput && (lines => onOutput(this.pid, "stderr", lines)));
     const stdout = onOutput !== undefined || logsStreams ? this.#relayStdout(onOutput) : undefined;
     this.#child = spawnWithIpc(command, {
@@ -220,10 +229,11 @@ export class Child {
       env: { ...env, ...program.environment, [WORKER_VARIABLE]: childMark },
       stdout: stdout?.sink,
       stderr: this.#stderr.sink,
-      descriptors: [file],
+      descriptors: [file, doorbell.button],
       ipc: this.#link.receive,
       onExit: child => {
         this.#link.close();
+        doorbell.close();
         running.delete(this);
         // A finished task may have left a subprocess running on purpose, so an orderly exit spares the group.
         if (!this.#isEnding || child.exitCode !== 0) killGroup(child.pid);
@@ -234,6 +244,7 @@ export class Child {
         this.#onExit?.();
       },
     });
+    unlessSpawned.move();
     this.#outputEnded = this.#child.exited.then(() => Promise.all([this.#stderr.finish(), stdout?.finish()]));
     // The application's code runs before a bundle's worker is ready, and may wait for something that never happens there.
     if (program.kind !== undefined) this.#startTimer = startTimeout(() => this.#giveUp(), bundleStartTimeoutMs());
@@ -312,9 +323,14 @@ export class Child {
     if (!this.hasEnded && !this.#isEnding) this.#link.send(message);
   }
 
-  /** Call after sending a lone request, so that this thread may poll for the reply. */
+  /** See `MessageLink.expectMessage`. */
   expectReply(): void {
     this.#link.expectMessage();
+  }
+
+  /** Calls `onReply` for the replies that have not been read yet. */
+  takeReplies(): void {
+    this.#link.takeReplies();
   }
 
   #sendByIpc(message: object): void {

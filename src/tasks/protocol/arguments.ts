@@ -4,8 +4,18 @@ import { EncodeError, isStoredError } from "../../codec/wire/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import type { EncodedCopy } from "../../object/encoded.ts";
+import { InlineRef } from "../../object/inline-ref.ts";
 import { holdRefs, ObjectRef, weakCopyOf } from "../../object/ref.ts";
-import { type GatedStore, gateOf, inspectorOf, pendingOf, refsOf, storeOfRef, valuesOf } from "../../store/access.ts";
+import {
+  attachmentOf,
+  type GatedStore,
+  gateOf,
+  inspectorOf,
+  pendingOf,
+  refsOf,
+  storeOfRef,
+  valuesOf,
+} from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { OVERFLOWS } from "../../store/wait/wait-options.ts";
 import { ARGUMENT_SPACE_TIMEOUT_MS } from "../timeouts.ts";
@@ -30,6 +40,17 @@ export class ArgumentsWait {
 /** Stores the arguments of a call or an actor's constructor, waiting for space if needed. */
 export function putArguments(store: Store, args: unknown, wait = new ArgumentsWait()): ObjectRef | Promise<ObjectRef> {
   return valuesOf(store).writer.putWhenFits(args, wait);
+}
+
+/** Reads an argument list or a result. Returns a promise only if that takes the store, or the import of a class. */
+export function readValue(store: Store, ref: ObjectRef): unknown {
+  if (!(ref instanceof InlineRef) || store.closed) return store.get(ref);
+  const { codec } = valuesOf(store);
+  try {
+    return codec.decodeInline(ref.encoded);
+  } catch (error) {
+    return attachmentOf(store).pendingReads.retry(error, [], undefined, async () => readValue(store, ref));
+  }
 }
 
 /** If `error` says that an element of a list cannot be encoded, returns the position of that element. */
@@ -111,7 +132,7 @@ export function hasYielded(store: GatedStore, { stream, results }: Pick<TaskCall
 
 /** Like `Store.contains`, but false if the store is closed or destroyed. */
 export function isStored(store: GatedStore, ref: ObjectRef): boolean {
-  return !store.closed && pendingOf(store).stateOf(ref) === 0;
+  return !store.closed && (ref instanceof InlineRef || pendingOf(store).stateOf(ref) === 0);
 }
 
 /** Whether the store that holds an object is closed or destroyed. */
@@ -136,6 +157,7 @@ export function pendingRefs(store: GatedStore, args: readonly unknown[]): Object
 
 /** Frees a call's argument list. It would otherwise keep the objects that it refers to alive until a collection. */
 export function freeArguments(store: GatedStore, args: ObjectRef): void {
+  if (args instanceof InlineRef) return;
   gateOf(store).run(
     store => store.closed || store.free(args),
     error => {

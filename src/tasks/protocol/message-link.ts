@@ -1,33 +1,44 @@
 /**
- * Carries the messages between a host and one of its processes. While the receiver polls, they go through a ring in
- * shared memory, without a system call. Otherwise they go over IPC. spec/model/link.pml checks that:
+ * Carries the messages between a host and one of its processes through a ring in shared memory, and over IPC only what
+ * does not fit there. A sender makes a system call only to wake a receiver that sleeps. spec/model/link.pml checks that:
  *
  * - Order is kept. The ring is used only when the receiver has read all IPC messages, and it is emptied
  *   before each such message.
- * - No wake-up is lost. A sender checks again after writing whether the receiver polls, and a receiver polls once more
- *   after it has stopped.
- * - A message that is half written is never read, because one store publishes it.
+ * - No wake-up is lost. A sender checks after writing whether the receiver is awake, and a receiver checks the ring once
+ *   more after it has announced that it sleeps.
+ * - A message that is half written is never read.
+ *
+ * Replies, the small results of calls, have a ring of their own. It takes the place of the store: the host can read it
+ * at any time, without handling messages, and also after the process was killed.
  */
 import { attempt } from "../../base/attempt.ts";
+import { symbols } from "../../native/symbols.ts";
+import { realClock } from "../../runtime/time/real-clock.ts";
 import { type Pollable, poller } from "../../store/wait/poller.ts";
+import { NAP_MICROSECONDS } from "../timeouts.ts";
+import { FIRST_FREE_WORD, type Frame, RING_BYTES, Ring } from "./ring.ts";
 
-const SLOTS = 8;
-const SLOT_BYTES = 496;
-const HEADER_BYTES = 128;
-const RING_BYTES = HEADER_BYTES + SLOTS * SLOT_BYTES;
+/** The size of the shared memory: a ring of messages for each direction, and one of replies. */
+export const LINK_BYTES = 3 * RING_BYTES;
 
-/** The size of the shared memory: one ring for each direction. */
-export const LINK_BYTES = 2 * RING_BYTES;
+/** The receiver's words in the header of its ring of messages. */
+const RECEIVER = FIRST_FREE_WORD;
+const IPC_READ = FIRST_FREE_WORD + 1;
 
-/** A slot holds a 32-bit length, and that many bytes of JSON. */
-const TEXT_AT = 4;
-const MAX_TEXT_BYTES = SLOT_BYTES - TEXT_AT;
+/** What the receiver does. Whoever wakes it sets AWAKE, so that it is woken only once. */
+const Receiver = {
+  /** It has not mapped the memory yet. */
+  ABSENT: 0,
+  /** It checks the ring again before it sleeps. */
+  AWAKE: 1,
+  /** It waits for a futex on this word. */
+  NAPPING: 2,
+  /** It waits in its event loop, for a doorbell. */
+  ASLEEP: 3,
+} as const;
 
-/** A write that leaves fewer bytes free may have dropped a character. */
-const MAX_CHARACTER_BYTES = 4;
-
-/** The words of a ring's header. The sender writes the first, and the receiver the others, in another cache line. */
-const Word = { WRITTEN: 0, READ: 16, IS_POLLED: 17, IPC_READ: 18 } as const;
+/** Maximum messages that are handled in one turn, because the sender may refill the ring as fast as it is read. */
+const MAX_MESSAGES_PER_TURN = 64;
 
 /** Makes the receiver read its ring. It goes only to a peer that uses the shared memory. */
 interface Doorbell {
@@ -35,22 +46,20 @@ interface Doorbell {
   readonly doorbell: number;
 }
 
-interface Ring {
-  readonly words: Int32Array;
-  readonly bytes: Buffer;
+/** A message may have encoded values, with one character for each byte. In the ring they need no escapes. */
+export interface WithValues {
+  values?: string | undefined;
 }
-
-function ringAt(memory: ArrayBufferLike, index: number): Ring {
-  const at = index * RING_BYTES;
-  return { words: new Int32Array(memory, at, RING_BYTES / 4), bytes: Buffer.from(memory, at, RING_BYTES) };
-}
-
-const offsetOf = (count: number): number => HEADER_BYTES + (count & (SLOTS - 1)) * SLOT_BYTES;
 
 export interface LinkEnds {
   sendByIpc(message: object): void;
+  /** Makes the peer call `onDoorbell`. Default: a message over IPC does. */
+  ringDoorbell?(): void;
   onMessage(message: object): void;
-  /** Called if the ring holds something that no sender writes. Messages are then lost, so the peer must end. */
+  onReply?(call: number, value: string): void;
+  /** Whether this thread has nothing to do, so that it may block for a moment until the next message. */
+  mayNap?(): boolean;
+  /** Called if a ring holds something that no sender writes. Messages are then lost, so the peer must end. */
   onDamage(): void;
 }
 
@@ -58,118 +67,180 @@ export class MessageLink implements Pollable {
   readonly #ends: LinkEnds;
   #outgoing: Ring | undefined;
   #incoming: Ring | undefined;
-  // Private copies of the counters, which wrap around. The shared ones are only for the peer.
-  #written = 0;
-  #read = 0;
+  #replies: Ring | undefined;
+  #isHost = false;
+  /** The `RECEIVER` words of this side and of the peer, for the futex. */
+  #ownWord!: Int32Array;
+  #peerWord!: Int32Array;
+  // Private copies of the counters, which wrap around.
   #ipcSent = 0;
   #ipcRead = 0;
+  #isTurnDue = false;
+  #isPolled = false;
 
   constructor(ends: LinkEnds) {
     this.#ends = ends;
   }
 
-  /** Adds the shared memory. Until then, the link uses only IPC. */
+  /** Adds the shared memory. Until both sides have, the link uses only IPC. */
   attach(memory: ArrayBufferLike, side: "host" | "worker"): void {
-    this.#outgoing = ringAt(memory, side === "host" ? 0 : 1);
-    this.#incoming = ringAt(memory, side === "host" ? 1 : 0);
+    this.#isHost = side === "host";
+    this.#outgoing = new Ring(memory, this.#isHost ? 0 : 1);
+    this.#incoming = new Ring(memory, this.#isHost ? 1 : 0);
+    this.#replies = new Ring(memory, 2);
+    this.#ownWord = this.#incoming.words.subarray(RECEIVER);
+    this.#peerWord = this.#outgoing.words.subarray(RECEIVER);
     this.#setIpcRead(this.#ipcRead);
+    Atomics.store(this.#ownWord, 0, Receiver.ASLEEP);
     // Corrects the host's count, which includes any message that a preload has sent with `process.send`.
-    if (side === "worker") this.#ringDoorbell();
+    if (!this.#isHost) this.#sendDoorbell();
   }
 
   send(message: object): void {
     const ring = this.#outgoing;
     if (ring !== undefined && this.#write(ring, message)) {
-      if (Atomics.load(ring.words, Word.IS_POLLED) === 0) this.#ringDoorbell();
+      this.wake();
       return;
     }
     this.#ends.sendByIpc(message);
     this.#ipcSent = (this.#ipcSent + 1) | 0;
   }
 
-  /** Call after a lone request or reply. */
-  expectMessage(): void {
-    if (this.#incoming !== undefined) poller.expect(this);
+  /** Passes the encoded result of a call to the host, without waking it. Returns false if the ring is full. */
+  reply(call: number, value: string): boolean {
+    return this.#replies!.write(call, "", value);
+  }
+
+  /** Makes sure that the peer reads what has been written. */
+  wake(): void {
+    const word = this.#peerWord;
+    if (Atomics.load(word, 0) === Receiver.AWAKE) return;
+    const was = Atomics.exchange(word, 0, Receiver.AWAKE);
+    if (was === Receiver.NAPPING) symbols().plasmid_futex_wake(word);
+    else if (was === Receiver.AWAKE) return;
+    else if (this.#ends.ringDoorbell === undefined) this.#sendDoorbell();
+    else this.#ends.ringDoorbell();
   }
 
   /** Call with each IPC message. */
   readonly receive = (message: unknown): void => {
     if (typeof message !== "object" || message === null) return;
-    this.poll();
     const { doorbell } = message as Partial<Doorbell>;
+    this.stayAwake();
+    // The sender writes nothing to the ring until this message counts as read.
+    this.poll(doorbell === undefined ? Infinity : MAX_MESSAGES_PER_TURN);
     this.#setIpcRead(doorbell ?? this.#ipcRead + 1);
-    if (doorbell !== undefined) return;
-    poller.arrived();
-    this.#ends.onMessage(message);
+    if (doorbell === undefined) this.#ends.onMessage(message);
   };
 
+  readonly onDoorbell = (): void => {
+    this.stayAwake();
+    this.poll();
+  };
+
+  /** Call when the next message is likely to come at once, so that this thread may poll for it. */
+  expectMessage(): void {
+    if (this.#incoming !== undefined) poller.expect(this);
+  }
+
   setPolled(isPolled: boolean): void {
-    if (this.#incoming !== undefined) Atomics.store(this.#incoming.words, Word.IS_POLLED, isPolled ? 1 : 0);
+    this.#isPolled = isPolled;
+    if (isPolled) Atomics.store(this.#ownWord, 0, Receiver.AWAKE);
+    else this.stayAwake();
+  }
+
+  /** Checks the ring in the next turn of the event loop, so that a message that comes until then needs no doorbell. */
+  stayAwake(): void {
+    if (this.#isTurnDue || this.#isPolled || this.#incoming === undefined) return;
+    this.#isTurnDue = true;
+    Atomics.store(this.#ownWord, 0, Receiver.AWAKE);
+    // The real clock, because a test's simulated one would leave messages unread.
+    realClock.inNextTurn(this.#turn);
+  }
+
+  readonly #turn = (): void => {
+    this.#isTurnDue = false;
+    if (this.#isPolled) return;
+    if (this.#isEmpty && this.#ends.mayNap?.()) {
+      Atomics.store(this.#ownWord, 0, Receiver.NAPPING);
+      if (this.#isEmpty) symbols().plasmid_futex_wait(this.#ownWord, Receiver.NAPPING, NAP_MICROSECONDS);
+    }
+    if (this.#isEmpty) Atomics.store(this.#ownWord, 0, Receiver.ASLEEP);
+    // The sender may have written meanwhile, and seen this side awake.
+    if (!this.#isEmpty) this.onDoorbell();
+  };
+
+  get #isEmpty(): boolean {
+    return this.#incoming === undefined || (this.#incoming.isEmpty && (!this.#isHost || this.#replies!.isEmpty));
   }
 
   /** Call when the peer has exited. Delivers its last messages, for which it may not have rung the doorbell. */
   close(): void {
-    this.poll();
-    poller.remove(this);
+    this.poll(Infinity);
     this.#incoming = undefined;
+    poller.remove(this);
   }
 
-  /** Delivers the ring's messages. */
-  poll(): boolean {
-    const ring = this.#incoming;
-    if (ring === undefined || Atomics.load(ring.words, Word.WRITTEN) === this.#read) return false;
-    poller.arrived();
-    // Bound the loop, because the sender may refill the ring as fast as it is read.
-    for (let i = 0; i < SLOTS && Atomics.load(ring.words, Word.WRITTEN) !== this.#read; i++) {
-      const message = this.#take(ring);
-      if (message === undefined) {
-        this.#incoming = undefined;
-        this.#ends.onDamage();
-        break;
-      }
-      try {
-        this.#ends.onMessage(message);
-      } catch (error) {
-        // Rethrow asynchronously and continue, because no further wake-up would come for the remaining messages.
-        queueMicrotask(() => {
-          throw error;
-        });
-      }
+  /** Delivers the replies that the host has not read yet. */
+  takeReplies(): void {
+    while (this.#isHost && this.#incoming !== undefined && !this.#replies!.isEmpty) {
+      const frame = this.#replies!.take();
+      if (frame === undefined) this.#onDamage();
+      else this.#ends.onReply!(frame.number, frame.bytes);
     }
+  }
+
+  /** Delivers up to `max` of the ring's messages, each after the replies that preceded it. */
+  poll(max = MAX_MESSAGES_PER_TURN): boolean {
+    if (this.#isEmpty) return false;
+    poller.arrived();
+    for (let count = 0; count < max && this.#incoming?.isEmpty === false; count++) {
+      const message = messageOf(this.#incoming.take());
+      this.takeReplies();
+      if (message === undefined) this.#onDamage();
+      else this.#deliver(message);
+    }
+    this.takeReplies();
     return true;
   }
 
-  #ringDoorbell(): void {
+  #deliver(message: object): void {
+    try {
+      this.#ends.onMessage(message);
+    } catch (error) {
+      // Rethrow asynchronously and continue, because no further wake-up would come for the remaining messages.
+      queueMicrotask(() => {
+        throw error;
+      });
+    }
+  }
+
+  #onDamage(): void {
+    if (this.#incoming === undefined) return;
+    this.#incoming = undefined;
+    this.#ends.onDamage();
+  }
+
+  #sendDoorbell(): void {
     this.#ends.sendByIpc({ doorbell: this.#ipcSent } satisfies Doorbell);
   }
 
   #setIpcRead(count: number): void {
     this.#ipcRead = count | 0;
-    if (this.#incoming !== undefined) Atomics.store(this.#incoming.words, Word.IPC_READ, this.#ipcRead);
+    if (this.#incoming !== undefined) Atomics.store(this.#incoming.words, IPC_READ, this.#ipcRead);
   }
 
-  #write({ words, bytes }: Ring, message: object): boolean {
-    if (Atomics.load(words, Word.IS_POLLED) === 0 || Atomics.load(words, Word.IPC_READ) !== this.#ipcSent) return false;
-    if ((this.#written - Atomics.load(words, Word.READ)) >>> 0 >= SLOTS) return false;
-    const at = offsetOf(this.#written);
-    const length = bytes.write(JSON.stringify(message), at + TEXT_AT, MAX_TEXT_BYTES);
-    if (length > MAX_TEXT_BYTES - MAX_CHARACTER_BYTES) return false;
-    words[at / 4] = length;
-    this.#written = (this.#written + 1) | 0;
-    Atomics.store(words, Word.WRITTEN, this.#written);
-    return true;
+  #write(ring: Ring, message: WithValues): boolean {
+    const { words } = ring;
+    if (Atomics.load(words, RECEIVER) === Receiver.ABSENT || Atomics.load(words, IPC_READ) !== this.#ipcSent)
+      return false;
+    const { values } = message;
+    return ring.write(0, JSON.stringify(values ? { ...message, values: "" } : message), values ?? "");
   }
+}
 
-  /** Returns undefined if the ring is damaged. */
-  #take({ words, bytes }: Ring): object | undefined {
-    const at = offsetOf(this.#read);
-    const length = words[at / 4]! >>> 0;
-    if ((Atomics.load(words, Word.WRITTEN) - this.#read) >>> 0 > SLOTS || length > MAX_TEXT_BYTES) return undefined;
-    const text = bytes.toString("utf8", at + TEXT_AT, at + TEXT_AT + length);
-    // Otherwise a damaged counter could deliver the message again.
-    words[at / 4] = 0;
-    this.#read = (this.#read + 1) | 0;
-    Atomics.store(words, Word.READ, this.#read);
-    return text.startsWith("{") ? attempt(() => JSON.parse(text) as object) : undefined;
-  }
+function messageOf(frame: Frame | undefined): object | undefined {
+  const message = frame?.text.startsWith("{") ? attempt(() => JSON.parse(frame.text) as WithValues) : undefined;
+  if (message?.values !== undefined) message.values = frame!.bytes;
+  return message;
 }

@@ -1,6 +1,7 @@
 /**
- * Messages between a task host, its workers and its clients. They are sent as JSON, over IPC to a child
- * process or over a connection to a server. Arguments and results travel through the store.
+ * Messages between a task host, its workers and its clients. They are sent as JSON, through a `MessageLink` to a
+ * child process or over a connection to a server. Arguments and results travel through the store, except the small ones
+ * of a caller in the host's process that gets no ref.
  */
 
 import type { WarningCode } from "../../base/warnings.ts";
@@ -46,8 +47,11 @@ export function wordsOf(ref: RefId): RefWords {
 /** Calls packed into a flat array, because serializing an object per call would take longer than a short task. */
 export type PackedRuns = readonly number[];
 
-/** The indexes of a call's fields in `PackedRuns`, and its length. `ticket` is the job's place in the `WorkerState`. */
-export const Run = { job: 0, task: 1, args: 2, result: 7, flags: 12, ticket: 13, size: 14 } as const;
+/**
+ * The indexes of a call's fields in `PackedRuns`, and its length. `ticket` is the job's place in the `WorkerState`.
+ * If `inline` is not 0, that many of the message's `values` are the arguments, in place of `args`.
+ */
+export const Run = { job: 0, task: 1, args: 2, result: 7, flags: 12, ticket: 13, inline: 14, size: 15 } as const;
 
 export const RunFlag = {
   /** The task may be retried after an error that matches its `retryOn`. */
@@ -64,6 +68,8 @@ export const RunFlag = {
   AWAITED: 32,
   /** The task does not start while another task's function is running. The host takes it back if that one blocks. */
   APART: 64,
+  /** See `TaskCall.onEnd`. */
+  REPLIES: 128,
 } as const;
 
 /** A task definition, sent to a worker before the task's first call. Later calls refer to it by index. */
@@ -244,8 +250,11 @@ export const CONSTRUCTOR_CALL = 0;
 export interface CallMessage {
   readonly job: number;
   readonly method: string;
-  readonly args: RefWords;
+  /** Or the number of the message's `values` that are the arguments. */
+  readonly args: RefWords | number;
   readonly result: RefWords;
+  /** See `MethodCall.onReply`. */
+  readonly replies?: true | undefined;
   /** See `MethodCall`. */
   readonly first?: RefWords | undefined;
   /** See `Loan`. */
@@ -307,7 +316,7 @@ export interface HostEvents {
 /** Messages from a host to the process of an actor. */
 export interface ActorCommands {
   actor: { actor: ActorMessage };
-  call: { call: readonly CallMessage[] };
+  call: { call: readonly CallMessage[]; values: string };
   cancel: { cancel: number };
   /** Abandons all calls and runs the actor's dispose method. The reply is `disposed`. */
   dispose: { dispose: true };
@@ -324,7 +333,8 @@ export interface WorkerCommands extends ActorCommands, Pick<HostEvents, "taken">
   /** Starts jobs. `run` includes the ref to each job's first result; `more` has the rest for jobs with several. */
   run: {
     run: PackedRuns;
-    tasks: readonly NamedTask[];
+    values: string;
+    tasks?: readonly NamedTask[] | undefined;
     /** From a server, the files that the worker must find once it has imported these modules. See `stale`. */
     stamps?: Readonly<Record<string, readonly Stamp[]>>;
     more?: readonly (readonly [job: number, results: readonly RefWords[]])[];

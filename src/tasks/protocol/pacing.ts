@@ -9,6 +9,9 @@ export const MAX_AHEAD = 64;
 /** Once this many results wait for store space, a worker starts only tasks that may free some. */
 export const MAX_UNSTORED = 8;
 
+/** About what it costs to wake a process, in microseconds. Calls that take less together go to one that is awake. */
+export const WAKE_MICROSECONDS = 50;
+
 /** Tasks below this duration are short: waiting for the next message would cost more than running the task. */
 const SHORT_MS = 1;
 

@@ -47,8 +47,9 @@ export interface TaskCall extends NamedTask {
   /**
    * Called when the job has ended or the store has been destroyed. A caller in the host's process waits for this,
    * because the worker's report wakes that process anyway, and a wait in the store would wake it once more.
+   * A small result is passed here, encoded, and never stored.
    */
-  readonly onEnd?: (() => void) | undefined;
+  readonly onEnd?: ((reply?: string) => void) | undefined;
 }
 
 /** An application, a task or an actor. Its calls of an actor start in order. */
@@ -84,6 +85,8 @@ export interface MethodCall {
   readonly onEnd?: (isReturned: boolean, hasFailed: boolean) => void;
   /** For a call from the node that owns the actor, reports that it has exceeded its timeout. */
   readonly onExpired?: (timeoutMs: number) => void;
+  /** Like `TaskCall.onEnd`. */
+  readonly onReply?: ((reply?: string) => void) | undefined;
   /** Set if the call is a group's. */
   readonly loan?: Loan | undefined;
 }

@@ -29,6 +29,8 @@ export interface Executor {
   setHostBlocked?(isBlocked: boolean): void;
   /** Calls `TaskCall.onEnd` for finished jobs whose batched report is held up, because a later task blocks the thread. */
   notifyCallers?(): void;
+  /** Sets `Job.reply` for the jobs whose replies have arrived. */
+  takeReplies?(): void;
   /** Exits at once, with everything that runs there. */
   kill(): void;
   /** Resolves when the executor has exited. */

@@ -1,5 +1,6 @@
 import { isRefAt, REF_WORDS, writeRef } from "../../native/ref-id.ts";
 import { BareRef } from "../../object/bare-ref.ts";
+import { InlineRef } from "../../object/inline-ref.ts";
 import { NO_REF, type ObjectRef } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { deepEquals } from "../../runtime/values/values.ts";
@@ -37,7 +38,7 @@ export class PackedCalls implements Pack {
   /** What calls have in common: all but their refs and `onEnd`. */
   readonly #templates: TaskCall[] = [];
   /** The `onEnd` of the rows that have one. */
-  readonly #callbacks: (() => void)[] = [];
+  readonly #callbacks: TaskCall["onEnd"][] = [];
   #rows = new Int32Array(INITIAL_ROWS * ROW_WORDS);
   size = 0;
 
@@ -56,7 +57,7 @@ export class PackedCalls implements Pack {
     const { args, results, near, onEnd } = call;
     const numberOffset = number - this.#leader.number;
     const timeOffset = time - this.#createdAt;
-    if (this.size === MAX_ROWS || results.length > 1 || near !== undefined) return false;
+    if (this.size === MAX_ROWS || results.length > 1 || near !== undefined || args instanceof InlineRef) return false;
     const template = Math.max(numberOffset, timeOffset) > MAX_OFFSET ? -1 : this.#templateOf(call);
     if (template < 0) return false;
     const argsToken = args instanceof BareRef ? args.token : this.#refs.retain(args);

@@ -184,6 +184,11 @@ export class Scheduler {
     queueMicrotask(() => this.#setHostBlocked(false));
   }
 
+  /** See `Executor.takeReplies`. */
+  takeReplies(): void {
+    for (const worker of this.state.workers.values()) this.#executors.get(worker)?.takeReplies?.();
+  }
+
   #setHostBlocked(isBlocked: boolean): void {
     for (const worker of this.state.workers.values()) this.#executors.get(worker)?.setHostBlocked?.(isBlocked);
   }
@@ -313,6 +318,7 @@ export class Scheduler {
   /** Like `add`, without its checks. With `isAway`, the cluster chooses a node for the job. */
   submit(call: TaskCall, owner: number, parent?: number, isAway = false): Job {
     const job = new Job(++this.#lastNumber, call, owner, parent, parent ? this.jobs.get(parent) : undefined);
+    job.expectedUs = Math.min(job.expectedUs, Math.ceil(this.history.meanUsOf(call.task)));
     if (call.needs !== undefined && parent === undefined) this.#unpackProducers(call.needs, owner);
     if (call.needs === undefined) job.predecessor = this.#unreportedJob()?.number ?? 0;
     this.emit({ type: "submit", job, isAway, mayPack: !this.#planner?.plans(owner) });
@@ -520,7 +526,14 @@ export class Scheduler {
     const { onRequest, versions } = this.#events;
     const onLargeResults = (job: Job, bytes: number) => this.planner.onLargeResults(job, bytes);
     const { record } = this.history;
-    const host: ProcessHost = { emit: this.emit, record, onRequest, onLargeResults, versions };
+    const host: ProcessHost = {
+      emit: this.emit,
+      record,
+      onRequest,
+      onLargeResults,
+      versions,
+      jobCount: () => this.count,
+    };
     if (this.state.config.isInline) {
       this.inline = new InlineWorker(inlineStore!, open.origin, worker, host);
       this.#executors.set(worker, this.inline);
@@ -541,7 +554,7 @@ export class Scheduler {
     if (first !== undefined && isUnusable(this.#store, first.call.args)) {
       // Like callers that wait in the store, these must not wait for results that can never be read.
       for (const job of this.state.leaders) this.emit({ type: "unpack", job });
-      for (const { call } of this.jobs.values()) call.onEnd?.();
+      for (const { call, reply } of this.jobs.values()) call.onEnd?.(reply);
     }
     for (const worker of this.state.workers.values()) this.#executors.get(worker)?.notifyCallers?.();
     this.emit({ type: "tick" });
@@ -569,6 +582,8 @@ export class Scheduler {
     for (const { slot } of results) if (this.#bySlot.get(slot) === job) this.#bySlot.delete(slot);
     if (this.#displaced.size > 0 && this.#displaced.get(idText(results[0]!)) === job)
       this.#displaced.delete(idText(results[0]!));
+    // Like a stored result, a reply that has arrived counts.
+    if (cause !== undefined && worker !== undefined) this.#executors.get(worker)?.takeReplies?.();
     const mayBeLeft = (cause === "request" || cause === "closed") && job.cancelledBy === undefined;
     const isLeft = mayBeLeft && this.#events.isLeftToOwner(job);
     job.hasLeftResults = isLeft;
@@ -587,7 +602,7 @@ export class Scheduler {
     this.#despiteErrors(() => this.#inputs.onEnd(job));
     this.#despiteErrors(() => this.#planner?.onEnd(job, isAway(from)));
     this.#despiteErrors(() => this.#events.onEnd(job));
-    job.call.onEnd?.();
+    job.call.onEnd?.(job.reply);
     if (this.#lone?.job === job) this.#endLoneWait();
     if (this.#awaited.size === 0) return;
     for (const resolve of this.#awaited.get(job) ?? []) resolve();

@@ -6,6 +6,10 @@ import type { Job } from "../state-machine/job.ts";
 
 const MAX_TASKS = 10_000;
 
+/** The mean duration is kept for this many different tasks, and reflects about their last `MEAN_RUNS` runs. */
+const MAX_MEANS = 1000;
+const MEAN_RUNS = 32;
+
 /** Retains what a server shows about its recent tasks. */
 export interface Journal {
   onPrinted(job: Job, pid: number, lines: Printed): void;
@@ -22,6 +26,7 @@ export interface Journal {
 /** Counts finished tasks and keeps the most recent runs in a ring buffer. */
 export class TaskHistory {
   readonly #last = new Ring<FinishedTask>(MAX_TASKS);
+  readonly #meanUs = new Map<string, { value: number }>();
   /** The number of finished tasks, including failed ones. */
   doneCount = 0;
   failedCount = 0;
@@ -46,8 +51,16 @@ export class TaskHistory {
 
   readonly record = (task: FinishedTask, job: Job, error?: ErrorText): void => {
     this.#last.push(task);
+    if (this.#meanUs.size > MAX_MEANS) this.#meanUs.clear();
+    const mean = this.#meanUs.get(task.task) ?? this.#meanUs.getOrInsert(task.task, { value: task.duration });
+    mean.value += (task.duration - mean.value) / MEAN_RUNS;
     this.journal?.onRun(job, task, error);
   };
+
+  /** The recent mean duration of a task in microseconds. */
+  meanUsOf(task: string): number {
+    return this.#meanUs.get(task)?.value ?? Infinity;
+  }
 
   /** Counts a job that has ended on this node. `failure` is set if the scheduler ended it. */
   count(job: Job, failure: Failure | undefined): void {

@@ -1,4 +1,5 @@
 import { writeRef } from "../../native/ref-id.ts";
+import { InlineRef } from "../../object/inline-ref.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { attachmentOf, type GatedStore } from "../../store/access.ts";
@@ -18,6 +19,7 @@ import {
   type WorkerReports,
   wordsOf,
 } from "../protocol/messages.ts";
+import { WAKE_MICROSECONDS } from "../protocol/pacing.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import { isCancelled } from "../state-machine/cancel.ts";
 import type { Inspection } from "../state-machine/events.ts";
@@ -32,6 +34,8 @@ const MIN_BURST = 8;
 export interface ProcessHost extends ExecutorHost {
   /** Called when a task sends a request. */
   readonly onRequest: (message: FromClient, from: WorkerProcess) => void;
+  /** The number of unfinished tasks in the pool. */
+  jobCount(): number;
   readonly versions?: VersionHost | undefined;
 }
 
@@ -71,6 +75,10 @@ export class WorkerProcess implements Executor {
     this.#worker = worker;
     this.#host = host;
     this.#child = child.open(open, this.#receive, () => this.#onExit());
+    child.onReply = (number, value) => {
+      const sent = this.#sent.get(number);
+      if (sent !== undefined) sent.job.reply = value;
+    };
   }
 
   get pid(): number {
@@ -88,6 +96,7 @@ export class WorkerProcess implements Executor {
     const run: number[] = [];
     const more: [number, RefWords[]][] = [];
     let assignments: Record<number, Assignment> | undefined;
+    let values = "";
     const knownCount = this.#tasks.length;
     for (const job of jobs) {
       const { number, call, assignment } = job;
@@ -99,17 +108,21 @@ export class WorkerProcess implements Executor {
       run.push(number, this.#numberOf(call));
       writeRef(run, run.length, args);
       writeRef(run, run.length, results[0]!);
-      run.push(flagsOf(job) & ~(isBatched ? RunFlag.AWAITED : 0), ticket);
+      const inline = args instanceof InlineRef ? args.encoded : "";
+      values += inline;
+      run.push(flagsOf(job) & ~(isBatched ? RunFlag.AWAITED : 0), ticket, inline.length);
       if (results.length > 1) more.push([number, results.slice(1).map(wordsOf)]);
       if (assignment === undefined) continue;
       assignments ??= {};
       assignments[number] = assignment;
     }
-    const tasks = this.#tasks.slice(knownCount);
-    this.#child.send({ run, tasks, more: more.length > 0 ? more : undefined, stamps, assignments });
+    const tasks = this.#tasks.length > knownCount ? this.#tasks.slice(knownCount) : undefined;
+    this.#child.send({ run, values, tasks, more: more.length > 0 ? more : undefined, stamps, assignments });
     // The reports of the previous exchange may still be on their way.
-    const isLone = this.#sent.size <= 2 && jobs.length === 1;
-    if (isLone && attachmentOf(this.#store).waits.usesPoller) this.#child.expectReply();
+    const isQuick = this.#worker.expectedUs <= WAKE_MICROSECONDS || (this.#sent.size <= 2 && jobs.length === 1);
+    // A thread that polls for several workers would compete with them for the cores.
+    const isOnly = this.#host.jobCount() === this.#sent.size;
+    if (isQuick && isOnly && attachmentOf(this.#store).waits.usesPoller) this.#child.expectReply();
   }
 
   #stampsFor(jobs: readonly Job[], { code }: VersionHost): Record<string, readonly Stamp[]> | undefined {
@@ -164,10 +177,16 @@ export class WorkerProcess implements Executor {
     return this.#inspect(jobs, ({ call }) => isStored(this.#store, call.results[0]!));
   }
 
+  takeReplies(): void {
+    this.#child.takeReplies();
+  }
+
   notifyCallers(): void {
     if (now() - this.#worker.since < WORKER_POLL_MS) return;
+    this.#child.takeReplies();
     for (const { job, isBatched } of this.#sent.values())
-      if (isBatched && isStored(this.#store, job.call.results[0]!)) job.call.onEnd!();
+      if (isBatched && (job.reply !== undefined || isStored(this.#store, job.call.results[0]!)))
+        job.call.onEnd!(job.reply);
   }
 
   abort({ number }: Job): void {
@@ -263,11 +282,12 @@ export class WorkerProcess implements Executor {
   #inspect(jobs: readonly Job[], isFinished: (job: Job) => boolean): Inspection {
     const running: Job[] = [];
     const finished: Job[] = [];
+    this.#child.takeReplies();
     for (const job of jobs) {
       const sent = this.#sent.get(job.number);
       if (sent === undefined) continue;
       // A job can also finish without starting, if its arguments or its module cannot be read.
-      if (isFinished(job)) finished.push(job);
+      if (job.reply !== undefined || isFinished(job)) finished.push(job);
       else if (this.#child.state.hasStarted(sent.ticket)) running.push(job);
     }
     return { running, finished, importing: this.#tasks[this.#child.state.importing ?? -1]?.module };
@@ -296,8 +316,10 @@ export class WorkerProcess implements Executor {
   }
 }
 
-function flagsOf({ call: { options, consumes }, hasRetriesLeft, cpus, isIsolated, isShared, isAwaited }: Job): number {
+function flagsOf({ call, hasRetriesLeft, cpus, isIsolated, isShared, isAwaited }: Job): number {
+  const { options, consumes, onEnd } = call;
   const retryFlags = hasRetriesLeft ? RunFlag.RETRY | (options.idempotent ? RunFlag.OUTLIVES : 0) : 0;
   const sharingFlags = cpus === 0 ? RunFlag.LIGHT : isIsolated ? RunFlag.ALONE : isShared ? 0 : RunFlag.APART;
-  return retryFlags | sharingFlags | (consumes ? RunFlag.CONSUMES : 0) | (isAwaited ? RunFlag.AWAITED : 0);
+  const reportFlags = (isAwaited ? RunFlag.AWAITED : 0) | (onEnd === undefined ? 0 : RunFlag.REPLIES);
+  return retryFlags | sharingFlags | reportFlags | (consumes ? RunFlag.CONSUMES : 0);
 }

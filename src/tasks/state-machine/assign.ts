@@ -1,5 +1,6 @@
 /** Admits jobs by bytes, and assigns ready jobs to workers. */
 
+import { WAKE_MICROSECONDS } from "../protocol/pacing.ts";
 import { isKillable, isUnconfirmed, type Job } from "./job.ts";
 import type { ClientQueue, Level } from "./job-queue.ts";
 import { failsToStart, isAtProcessLimit, scale } from "./scale.ts";
@@ -14,6 +15,8 @@ export const MAX_ISOLATION_WORKERS = 16;
 
 /** Up to this many isolated jobs with `cpus: 0` get a process each. Beyond that, calls of the same task share one. */
 export const MAX_SOLITARY_JOBS = 8;
+
+const BUSY_FIRST = [true, false];
 
 export function dispatch(state: State, isUrgent = false): void {
   if (state.isClosed) return;
@@ -175,6 +178,8 @@ class Round {
   // Shares the jobs evenly among the workers that can take some.
   #assignPlain(level: Level): void {
     for (const queue of level.plain.values()) if (queue.first!.predecessor !== 0) this.#follow(queue.first!);
+    this.#gather(level);
+    if (level.plainCount === 0) return;
     let left = Math.min(Math.max(0, this.#freeSlots), this.#count(isIdle)) + this.#count(hasRoomInQueue);
     for (const worker of this.#workers) {
       if (level.plainCount === 0) return;
@@ -189,13 +194,33 @@ class Round {
     }
   }
 
-  // Assigns up to `count` jobs to a worker, round-robin across clients.
-  #takePlain(level: Level, worker: Worker, count: number): Job[] {
+  // A few tiny jobs end sooner behind each other than in workers that must be woken first. Busy workers are awake, and
+  // of the idle ones the oldest is the most likely to be.
+  #gather(level: Level): void {
+    const first = level.plain.values().next().value?.first;
+    if (first === undefined || first.expectedUs > WAKE_MICROSECONDS) return;
+    if (first.expectedUs * level.plainCount > WAKE_MICROSECONDS * this.#workers.length) return;
+    for (const isBusy of BUSY_FIRST)
+      for (const worker of isBusy ? this.#workers.toReversed() : this.#workers) {
+        const { active, ahead, wide } = worker;
+        if (level.plainCount === 0) return;
+        if (active > 0 !== isBusy || active >= ahead || wide !== undefined || this.#freeSlots < (isBusy ? 0 : 1))
+          continue;
+        const jobs = this.#takePlain(level, worker, ahead - active, WAKE_MICROSECONDS);
+        if (jobs.length === 0) continue;
+        if (!isBusy) this.#freeSlots--;
+        this.#state.effects.push({ type: "run", worker, jobs });
+      }
+  }
+
+  // Assigns up to `count` jobs to a worker, round-robin across clients, while it is expected to end all within `maxUs`.
+  #takePlain(level: Level, worker: Worker, count: number, maxUs = Infinity): Job[] {
     const jobs: Job[] = [];
     for (let before = -1; jobs.length > before;) {
       before = jobs.length;
       for (const queue of level.plain.values()) {
         const job = queue.first!;
+        if (worker.expectedUs + job.expectedUs > maxUs) continue;
         if (!this.#accepts(worker, job) || !this.#state.resources.fits(job)) continue;
         jobs.push(this.#assign(job, worker));
         if (jobs.length < count) continue;

@@ -1,5 +1,6 @@
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Assignment, Units } from "../protocol/messages.ts";
+import { WAKE_MICROSECONDS } from "../protocol/pacing.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 
 /**
@@ -136,6 +137,10 @@ class TaskJob {
   hasLeftResults = false;
   /** Since when the job could have started. Undefined while it waits for other results. The host sets it. */
   queuedAt: number | undefined;
+  /** How long the job's task usually takes, in whole microseconds. The host may lower it before the job is assigned. */
+  expectedUs = WAKE_MICROSECONDS + 1;
+  /** The encoded result, if the worker has sent it instead of storing it. The host sets it. */
+  reply: string | undefined;
   /** Who has cancelled the job, unless that was its caller. The host sets it. */
   cancelledBy: string | undefined;
 

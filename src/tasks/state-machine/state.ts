@@ -212,6 +212,7 @@ export class State {
     const sign = Number(isOnWorker(to)) - Number(isOnWorker(from));
     if (sign === 0) return;
     this.resources.charge(job, sign);
+    worker.expectedUs += sign * job.expectedUs;
     if (job.cpus === 0) worker.light += sign;
     if (job.isIsolated) worker.isolated += sign;
     if (sign > 0) {

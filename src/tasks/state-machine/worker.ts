@@ -24,6 +24,8 @@ export class Worker {
   isolated = 0;
   /** How many of the jobs are watched and not known to have started: see `isWatched`. */
   watched = 0;
+  /** The sum of `Job.expectedUs`. */
+  expectedUs = 0;
   /** The job that takes several slots, if any. */
   wide: Job | undefined;
   /** The number of tasks that wait for an object or for store space, as last reported. */

@@ -4,7 +4,8 @@ import { attempt } from "../../base/attempt.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { warnOnce } from "../../base/warnings.ts";
 import { reader } from "../../codec/automatic/reader.ts";
-import { refAt } from "../../object/ref.ts";
+import { InlineRef } from "../../object/inline-ref.ts";
+import { type ObjectRef, refAt } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { inEmptyContext } from "../../runtime/context/empty-context.ts";
 import { nextTurn, now, startInterval, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
@@ -18,26 +19,27 @@ import { freeArguments, isPending, resolveArguments } from "../protocol/argument
 import { setRelocation, withoutFingerprints } from "../protocol/definitions.ts";
 import { cancelledCall, errorTextOf, type Failure, failureOf, rejectResults } from "../protocol/failure.ts";
 import {
+  type ActorCommands,
   type ActorMessage,
   type ActorTraits,
   type Assignment,
   type CallMessage,
   CONSTRUCTOR_CALL,
-  type FromWorker,
   type RefWords,
 } from "../protocol/messages.ts";
 import { resultsOf } from "../protocol/task-call.ts";
 import { ACTOR_MESSAGE_POLL_MS, ACTOR_REPORT_DELAY_MS } from "../timeouts.ts";
 import { CallClock } from "./call-clock.ts";
+import type { HostLink } from "./host-link.ts";
 import { importModule } from "./import-module.ts";
 import { outsideReplay } from "./replay.ts";
-import { runCall } from "./run-call.ts";
+import { type RunnableCall, runCall } from "./run-call.ts";
 
 /** Maximum number of finished calls batched into one report. */
 const MAX_UNREPORTED = 256;
 
 type Instance = Record<string | symbol, unknown>;
-type QueuedCall = CallMessage & { copiedArgs?: unknown };
+type QueuedCall = CallMessage & { list: ObjectRef; copiedArgs?: unknown };
 
 /** Returns the method that `await using` would call, if there is one. */
 function disposerOf(object: Instance): (() => unknown) | undefined {
@@ -61,12 +63,9 @@ async function instantiate({ name, type, factory }: Actor<ActorType>, args: neve
 /** Constructs one actor and runs its calls in order. */
 export class ActorRunner {
   readonly #store: Store;
-  readonly #send: (message: FromWorker) => void;
   readonly #message: ActorMessage;
   readonly #onFailure: () => void;
-  readonly #onIdle: (() => void) | undefined;
-  /** Whether the last message had one call, and found the actor idle. */
-  #wasLone = false;
+  readonly #link: HostLink;
   readonly #queue: QueuedCall[] = [];
   /** Undefined until the actor is constructed, and again once it is stopping. */
   #object: Instance | undefined;
@@ -84,18 +83,11 @@ export class ActorRunner {
   /** The number of generators that wait for their readers. */
   #pausedCount = 0;
 
-  /** `onFailure` is called if the actor cannot be constructed, and `onIdle` when a call that arrived alone has finished. */
-  constructor(
-    store: Store,
-    message: ActorMessage,
-    send: (message: FromWorker) => void,
-    onFailure: () => void,
-    onIdle?: () => void,
-  ) {
-    this.#onIdle = onIdle;
+  /** `onFailure` is called if the actor cannot be constructed. */
+  constructor(store: Store, message: ActorMessage, link: HostLink, onFailure: () => void) {
+    this.#link = link;
     this.#store = store;
     this.#message = message;
-    this.#send = send;
     this.#onFailure = onFailure;
     void inEmptyContext(() => outsideReplay(() => this.#construct()));
   }
@@ -104,16 +96,25 @@ export class ActorRunner {
   readonly #moveQueuedArguments = (): void => {
     for (const call of this.#queue) {
       // Its group may take it back.
-      if (call.ticket !== undefined) continue;
-      const args = refsOf(this.#store).borrowAt(call.args);
-      call.copiedArgs ??= attempt(() => valuesOf(this.#store).resolver.copyOf(args));
-      if (call.copiedArgs !== undefined) freeArguments(this.#store, args);
+      if (call.ticket !== undefined || call.list instanceof InlineRef) continue;
+      call.copiedArgs ??= attempt(() => valuesOf(this.#store).resolver.copyOf(call.list));
+      if (call.copiedArgs !== undefined) freeArguments(this.#store, call.list);
     }
   };
 
-  add(calls: readonly CallMessage[]): void {
-    for (const call of calls) this.#queue.push(call);
-    this.#wasLone = this.#queue.length === 1 && this.#running.size === 0;
+  get isIdle(): boolean {
+    return this.#object !== undefined && this.#running.size + this.#queue.length === 0;
+  }
+
+  add({ call: calls, values }: ActorCommands["call"]): void {
+    let at = 0;
+    for (const call of calls as QueuedCall[]) {
+      const { args } = call;
+      call.list =
+        typeof args === "number" ? new InlineRef(values.slice(at, at + args)) : refsOf(this.#store).borrowAt(args);
+      if (typeof args === "number") at += args;
+      this.#queue.push(call);
+    }
     this.#polledAt = now();
     this.#next();
   }
@@ -125,10 +126,10 @@ export class ActorRunner {
     const isOld = 2 * job < (this.#queue[0]?.job ?? 0) + (this.#queue.at(-1)?.job ?? 0);
     const at = this.#queue[isOld ? "findIndex" : "findLastIndex"](call => call.job === job);
     if (at < 0) return;
-    const [call] = this.#queue.splice(at, 1) as [CallMessage];
+    const [call] = this.#queue.splice(at, 1) as [QueuedCall];
     const results = resultsOf(call).map(words => refAt(words));
     rejectResults(this.#store, results, cancelledCall(`${this.#message.type}.${call.method}`));
-    this.#report(job, true);
+    this.#report(job, true, call.replies);
   }
 
   /** Discards the queued calls, aborts the running ones, and starts no new ones. The host fails them all. */
@@ -141,7 +142,7 @@ export class ActorRunner {
   /** Ends the calls, runs the actor's dispose method, and notifies the host. */
   async dispose(): Promise<void> {
     this.end();
-    this.#send({ disposed: true, thrown: await this.runDisposer() });
+    this.#link.send({ disposed: true, thrown: await this.runDisposer() });
   }
 
   /** Runs the dispose method once. Returns the text of its error, and logs that, because often nobody is waiting. */
@@ -223,7 +224,8 @@ export class ActorRunner {
   readonly #callNext = () => this.#call(this.#object!, this.#queue.shift()!);
 
   async #call(object: Instance, queued: QueuedCall): Promise<void> {
-    const { job, method, args, copiedArgs, result, first, ticket } = queued;
+    const { job, method, list, copiedArgs, first, ticket, replies } = queued;
+    let isReported = false;
     const invokeMethod = (...values: never[]) => {
       if (typeof object[method] !== "function" || method === "constructor")
         throw new TypeError(`the actor has no method "${method}"`);
@@ -235,9 +237,9 @@ export class ActorRunner {
     };
     const task = `${this.#message.type}.${method}`;
     let clock: CallClock | undefined;
-    const call = {
+    const call: RunnableCall = {
       task,
-      args: refsOf(this.#store).borrowAt(args),
+      args: list,
       copiedArgs,
       makeRoom: this.#moveQueuedArguments,
       results: resultsOf(queued).map(words => refsOf(this.#store).borrowAt(words)),
@@ -247,12 +249,21 @@ export class ActorRunner {
       assignment: this.#assignmentOf(job),
       onFailure: this.#message.reportsErrors ? this.#errorReporter(task) : undefined,
       // A caller that gives up fails the result first. Its cancellation may still be on the way.
-      mayStart: (timeoutMs: number | undefined) => {
-        if (!pendingOf(this.#store).isPending(refAt(result))) return false;
-        if (timeoutMs !== undefined) clock = new CallClock(job, timeoutMs, this.#send);
+      mayStart: timeoutMs => {
+        if (!pendingOf(this.#store).isPending(call.results[0]!)) return false;
+        if (timeoutMs !== undefined) clock = new CallClock(job, timeoutMs, report => this.#link.send(report));
         clock?.start();
         return true;
       },
+      // A reply also reports the call.
+      reply: replies && (value => (isReported = this.#link.reply(job, value))),
+      onStored:
+        replies &&
+        (outcome => {
+          if (isReported) this.#link.wake();
+          else if (outcome === "done") this.#report(job, false, true);
+          isReported ||= outcome === "done";
+        }),
     };
     const cancellation = new Cancellation();
     this.#running.set(job, cancellation);
@@ -271,9 +282,10 @@ export class ActorRunner {
       await this.#store.wait([call.results[0]!]).catch(ignore);
     this.#running.delete(job);
     // A group sends the next calls only when it hears of these.
-    this.#report(job, outcome !== "done", ticket !== undefined && this.#done.length + 1 >= this.#queue.length);
+    const isUrgent = replies || (ticket !== undefined && this.#done.length + 1 >= this.#queue.length);
+    if (!isReported) this.#report(job, outcome !== "done", isUrgent);
     this.#next();
-    if (this.#wasLone && this.#running.size === 0) this.#onIdle?.();
+    if (this.isIdle) this.#link.onIdle();
   }
 
   // A reader that awaits another call of this actor within its loop would otherwise hang silently.
@@ -306,10 +318,10 @@ export class ActorRunner {
 
   #errorReporter(task: string): (failure: Failure) => void {
     const start = now();
-    return failure => this.#send({ threw: task, error: errorTextOf(failure), durationMs: now() - start });
+    return failure => this.#link.send({ threw: task, error: errorTextOf(failure), durationMs: now() - start });
   }
 
-  // Batches the reports of finished calls. The delay is harmless: callers read their results from the store.
+  // Batches the reports of finished calls. The delay is harmless for callers that wait in the store.
   #report(job: number, hasFailed: boolean, isUrgent = false): void {
     if (hasFailed) this.#failed = [...(this.#failed ?? []), job];
     if (this.#done.push(job) === MAX_UNREPORTED || isUrgent || this.#message.reportsAtOnce) this.#flush();
@@ -319,7 +331,7 @@ export class ActorRunner {
   #flush(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
-    this.#send({ called: this.#done.splice(0), failed: this.#failed });
+    this.#link.send({ called: this.#done.splice(0), failed: this.#failed });
     this.#failed = undefined;
   }
 }

@@ -4,6 +4,7 @@ import { startInterval, startTimeout } from "../../runtime/time/clock.ts";
 import { attachmentOf, inspectorOf, pendingOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { OVERFLOWS, withSpaceTimeout } from "../../store/wait/wait-options.ts";
+import type { Inliner } from "../../store/write/pending-objects.ts";
 import type { MeasuredObject } from "../../store/write/writer.ts";
 import { freeArguments } from "../protocol/arguments.ts";
 import { MIN_REPORTED_BYTES } from "../protocol/messages.ts";
@@ -100,8 +101,9 @@ export function fulfilWhenFits(
   result: ObjectRef,
   value: unknown,
   used?: UsedArguments,
+  reply?: Inliner,
 ): Promise<unknown> | undefined {
-  const done = pendingOf(store).fulfilAsync(result, value, RESULT_WAIT);
+  const done = pendingOf(store).fulfilAsync(result, value, RESULT_WAIT, reply);
   if (typeof done === "boolean") return undefined;
   unstored++;
   return watchWait(store, done, used).finally(() => unstored--);

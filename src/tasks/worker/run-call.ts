@@ -6,12 +6,13 @@ import { ignore } from "../../rpc/dispatch.ts";
 import { random } from "../../runtime/values/random.ts";
 import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
+import type { Inliner } from "../../store/write/pending-objects.ts";
 import { type Cancellation, contextOf, type JobContext, runInContext } from "../client/context.ts";
 import { type ArgumentList, restoreContext } from "../client/propagation.ts";
 import { isIterator, ownTurn, whenReturned } from "../client/returned.ts";
 import { functionOf, type SentCode, type TaskFunction } from "../client/sent-functions.ts";
 import { retriesOf } from "../client/task.ts";
-import { isStored, positionOf, resolveArguments } from "../protocol/arguments.ts";
+import { isStored, positionOf, readValue, resolveArguments } from "../protocol/arguments.ts";
 import { ActorDiedError } from "../protocol/errors.ts";
 import { Failure, failureOf, rejectResults, requestedErrors } from "../protocol/failure.ts";
 import type { Assignment } from "../protocol/messages.ts";
@@ -45,6 +46,8 @@ export interface RunnableCall extends Pick<UsedArguments, "makeRoom">, Pick<Pend
   readonly mayStart?: (timeoutMs: number | undefined) => boolean;
   /** Returns false if the call was recalled before it started. Its arguments may be gone, and it may run elsewhere. */
   readonly mayFail?: () => boolean;
+  /** Sends a small result to a caller that needs no object. */
+  readonly reply?: Inliner | undefined;
   /** Called if the results are stored without a wait. Other calls may block the thread before `runCall` resolves. */
   readonly onStored?: ((outcome: Outcome) => void) | undefined;
   /** Called with the failure that is stored in place of the results. */
@@ -114,8 +117,8 @@ async function callFunction(
   onSent: (sent: TaskFunction) => void,
 ): Promise<Delivery | undefined> {
   const { task, job, args, results, mayStart, onStored, onFailure, retriesOnCrash = false } = runnable;
-  const { mayRetry, makeRoom, onPause } = runnable;
-  const stored = (await (runnable.copiedArgs ?? store.get(args))) as ArgumentList;
+  const { mayRetry, makeRoom, onPause, reply } = runnable;
+  const stored = (await (runnable.copiedArgs ?? readValue(store, args))) as ArgumentList;
   const each = runnable.each ?? stored.each;
   const list = stored.slice(defined === undefined ? 1 : 0);
   const found = defined ?? (await functionOf(store, stored[0] as SentCode));
@@ -131,7 +134,7 @@ async function callFunction(
   const errors: unknown[] | undefined = context && [];
   const used = { args, isNeeded: retriesOnCrash, makeRoom, code: defined === undefined ? stored[0] : undefined };
   const isChunk = each && list.length > 1;
-  const resultsOf = { task, results, onFailure, errors, cancellation, used, onPause, isChunk };
+  const resultsOf = { task, results, onFailure, errors, cancellation, used, onPause, isChunk, reply };
   // Store the results inside the task's context, because a generator's body runs during `storeResults`.
   const deliver = (value: unknown): Delivery => {
     const waits = running.hooks && [...running.hooks.values()].flatMap(hook => hook() ?? []);
@@ -207,7 +210,7 @@ async function runEach(
       }
       await pause(retryDelay(options, retries++, random()), signal);
       // Reload the item, since the failed attempt may have mutated it. The stored list ends with the items.
-      items[results.length] = ((await store.get(args)) as unknown[]).at(results.length - items.length);
+      items[results.length] = ((await readValue(store, args)) as unknown[]).at(results.length - items.length);
     }
   }
 }
@@ -218,7 +221,7 @@ async function runEach(
  */
 function storeResults(
   store: Store,
-  pending: PendingResults & FailingCall & { readonly isChunk: boolean | undefined },
+  pending: PendingResults & FailingCall & Pick<RunnableCall, "reply"> & { readonly isChunk: boolean | undefined },
   value: unknown,
   isList: boolean,
   options: TaskFunction["options"],
@@ -234,7 +237,7 @@ function storeResults(
     }
     const waiting = isList
       ? fulfilAll(store, results, listOf(value, results.length), used)
-      : fulfilWhenFits(store, results[0]!, value, used);
+      : fulfilWhenFits(store, results[0]!, value, used, pending.reply);
     const outcome = waiting?.then((): Outcome => "done");
     return outcome === undefined ? "done" : outcomeOf(store, pending, outcome);
   } catch (error) {

@@ -1,7 +1,8 @@
 /** The life of a worker or actor process: it opens the pool's store and runs the calls sent by the host. */
 
-import { closeSync } from "node:fs";
+import { closeSync, writeSync } from "node:fs";
 import { race } from "../../base/async/race.ts";
+import { attempt } from "../../base/attempt.ts";
 import { PACKAGE_ROOT } from "../../base/package-root.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { symbols } from "../../native/symbols.ts";
@@ -29,17 +30,24 @@ import { WorkerState } from "../protocol/worker-state.ts";
 import { BLOCKED_REPORT_DELAY_MS, WORKER_LOCK_TIMEOUT_MS } from "../timeouts.ts";
 import { ActorRunner } from "./actor-runner.ts";
 import { forwardLines, type LineListener, prefixConsole, writeSynchronously } from "./console.ts";
+import type { HostLink } from "./host-link.ts";
 import { discardBufferedErrors } from "./replay.ts";
 import { Runner } from "./runner.ts";
 
-/** The inherited descriptor of the memory that this process shares with its host. */
+/** The inherited descriptors of the memory that this process shares with its host, and of the host's `Doorbell`. */
 const SHARED_FILE = 3;
+const DOORBELL = 4;
+
+const ONE_BYTE = new Uint8Array(1);
 
 let sendToParent: ((message: object) => unknown) | undefined;
 
 const link = new MessageLink({
   sendByIpc: message => void sendToParent?.(message),
-  // The poller runs in the context of whichever task has started it.
+  // This throws if the host has exited.
+  ringDoorbell: () => void attempt(() => writeSync(DOORBELL, ONE_BYTE)),
+  mayNap: () => !isStopping && (runner ?? actor)?.isIdle === true,
+  // The link's turns run in the context of whichever task has started them.
   onMessage: message => inEmptyContext(() => receive(message as ToWorker)),
   onDamage() {
     console.error("The memory that this process shares with its pool is damaged.");
@@ -49,10 +57,19 @@ const link = new MessageLink({
 
 const send = (message: FromWorker) => link.send(message);
 
-/** Polls for the next message after an unbatched call, because a sequential caller is likely to send one at once. */
-function onIdle(): void {
-  if (attachmentOf(store).waits.usesPoller) link.expectMessage();
-}
+// The host must learn of the calls that a function has made before it learns of its end, or a pool could close too early.
+const host: HostLink = {
+  send(message) {
+    pool.flush();
+    link.send(message);
+  },
+  reply: (call, value) => !pool.hasUnacknowledged && link.reply(call, value),
+  wake: () => link.wake(),
+  onIdle() {
+    if (attachmentOf(store).waits.usesPoller) link.expectMessage();
+    link.stayAwake();
+  },
+};
 
 let settings: OpenMessage;
 let state: WorkerState;
@@ -79,7 +96,7 @@ export function runWorker(replay?: () => Promise<void>): void {
   process.on("message", link.receive);
   // Exit with the host, since nothing can use this worker's results without it.
   process.on("disconnect", () => {
-    link.poll();
+    link.poll(Infinity);
     void stop();
   });
   ignoreSignals();
@@ -165,15 +182,15 @@ const dispatch = dispatcher<WorkerCommands, [], ToClient>({
   open: ({ open, inherited }) => void start(open, inherited),
   run: message => {
     if (runner === undefined) {
-      runner = new Runner(store, settings, state, send, onIdle);
+      runner = new Runner(store, settings, state, host);
       catchStrayErrors(runner);
     }
     runner.add(message);
   },
   actor: message => {
-    actor = new ActorRunner(store, message.actor, send, () => process.exit(1), onIdle);
+    actor = new ActorRunner(store, message.actor, host, () => process.exit(1));
   },
-  call: ({ call }) => actor.add(call),
+  call: message => actor.add(message),
   cancel: ({ cancel }) => (runner ?? actor)?.cancel(cancel),
   dispose: () => (disposal = race(actor.dispose(), { timeoutMs: timeouts.actorDisposeMs })),
   probe: () => send({ answered: true, ...OWN_RELEASE }),

@@ -1,4 +1,5 @@
 import { reader } from "../../codec/automatic/reader.ts";
+import { InlineRef } from "../../object/inline-ref.ts";
 import { refAt } from "../../object/ref.ts";
 import { inEmptyContext } from "../../runtime/context/empty-context.ts";
 import { inNextTurn, now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
@@ -10,7 +11,6 @@ import { definedTasks, type Task } from "../client/task.ts";
 import { setRelocation } from "../protocol/definitions.ts";
 import { type ErrorText, errorTextOf, Failure, processText, rejectResults, thisNode } from "../protocol/failure.ts";
 import {
-  type FromWorker,
   type NamedTask,
   type OpenMessage,
   REPORT_WORDS,
@@ -24,6 +24,7 @@ import type { WorkerState } from "../protocol/worker-state.ts";
 import type { Outcome } from "../state-machine/events.ts";
 import { IDLE_TASK_POLL_MS, MEMORY_SAMPLE_INTERVAL_MS, TASK_REPORT_DELAY_MS } from "../timeouts.ts";
 import { largeResultBytes, unstoredResults, watchSpace } from "./fulfil.ts";
+import type { HostLink } from "./host-link.ts";
 import { importModule } from "./import-module.ts";
 import { privateMemory } from "./private-memory.ts";
 import { type RunnableCall, runCall } from "./run-call.ts";
@@ -32,8 +33,6 @@ import { type RunnableCall, runCall } from "./run-call.ts";
 const BATCH_SHARE = 1 / 16;
 
 const NOT_DEFINED = "does not define it. Define tasks at the top of their module";
-
-type Send = (message: FromWorker) => void;
 
 interface QueuedCall extends RunnableCall {
   readonly job: number;
@@ -67,12 +66,11 @@ interface RunningCall {
  */
 export class Runner {
   readonly #store: Store;
-  readonly #send: Send;
   readonly #state: WorkerState;
   /** The host's start time on this process's monotonic clock. */
   readonly #origin: number;
   readonly #open: OpenMessage;
-  readonly #onIdle: () => void;
+  readonly #link: HostLink;
   /** Whether the last message found this worker idle, and had one task. */
   #wasLone = false;
   readonly #queue: QueuedCall[] = [];
@@ -121,30 +119,28 @@ export class Runner {
   #hasEnded = false;
   #timer: Timeout | undefined;
 
-  /** `onIdle` is called when a task that arrived alone has finished. */
-  constructor(store: Store, open: OpenMessage, state: WorkerState, send: Send, onIdle: () => void) {
-    this.#onIdle = onIdle;
+  constructor(store: Store, open: OpenMessage, state: WorkerState, link: HostLink) {
+    this.#link = link;
     this.#store = store;
-    this.#send = send;
     this.#state = state;
     this.#origin = open.origin - performance.timeOrigin;
     this.#open = open;
     this.#maxBatchBytes = (BATCH_SHARE * attachmentOf(store).segment.capacityMiB * 2 ** 20) / open.workers;
     watchSpace(isFull => {
       this.#isFull = isFull;
-      this.#send({ isFull });
+      this.#link.send({ isFull });
       this.#next();
     });
   }
 
-  add({ run, tasks, more, stamps, assignments }: WorkerCommands["run"]): void {
+  add({ run, values, tasks, more, stamps, assignments }: WorkerCommands["run"]): void {
     if (this.#running.size === 0) this.#since = now();
     this.#wasLone = this.#running.size === 0 && run.length === Run.size;
     this.#batchBytes = 0;
-    for (const task of tasks) this.#tasks.push(task);
+    if (tasks !== undefined) for (const task of tasks) this.#tasks.push(task);
     for (const module in stamps) this.#unverified.set(module, stamps[module]!);
     const others = more && new Map(more);
-    for (let at = 0; at < run.length; at += Run.size) {
+    for (let at = 0, valuesAt = 0; at < run.length; at += Run.size) {
       const job = run[at + Run.job]!;
       const number = run[at + Run.task]!;
       const flags = run[at + Run.flags]!;
@@ -153,13 +149,15 @@ export class Runner {
       // Borrowed refs are enough: the host keeps these objects alive until the job is reported done.
       const results = [refsOf(this.#store).borrowAt(run, at + Run.result)];
       if (others !== undefined) results.push(...(others.get(job) ?? []).map(words => refAt(words)));
+      const inline = values.slice(valuesAt, valuesAt + run[at + Run.inline]!);
+      valuesAt += inline.length;
       const begin = () => !this.#hasEnded && this.#state.begin(ticket);
       const call: QueuedCall = {
         task,
         each,
         job,
         number,
-        args: refsOf(this.#store).borrowAt(run, at + Run.args),
+        args: inline === "" ? refsOf(this.#store).borrowAt(run, at + Run.args) : new InlineRef(inline),
         results,
         assignment: assignments?.[job],
         mayRetry: (flags & RunFlag.RETRY) !== 0,
@@ -173,6 +171,7 @@ export class Runner {
         ticket,
         mayStart: begin,
         mayFail: begin,
+        reply: (flags & RunFlag.REPLIES) === 0 ? undefined : value => this.#link.reply(job, value),
         onStored: outcome => (call.isAwaited ? this.#report(job, outcome) : this.#begun.delete(job)),
         onFailure: this.#open.forwardsLines ? failure => this.#noteFailure(job, failure) : undefined,
       };
@@ -184,6 +183,10 @@ export class Runner {
 
   get hasRunningTasks(): boolean {
     return this.#running.size > 0;
+  }
+
+  get isIdle(): boolean {
+    return this.#running.size + this.#queue.length === 0;
   }
 
   /** Aborts the running tasks, and starts no more. */
@@ -204,7 +207,7 @@ export class Runner {
   survives(error: unknown, job: number | undefined): boolean {
     const culprit = this.#startedCount === 1 ? this.#running.values().next().value : this.#running.get(job ?? 0);
     if (culprit !== undefined && this.#running.size === 1) return false;
-    this.#send({ retire: true });
+    this.#link.send({ retire: true });
     if (culprit === undefined) return true;
     const { task, retriesOnCrash } = culprit.call;
     const message = `task "${task}" left an uncaught error in ${processText(process.pid)}: ${error}`;
@@ -284,7 +287,7 @@ export class Runner {
     reader.file = code ? undefined : module;
     // Without a ticket, the host cannot take the call back.
     if (isUnverified && call.ticket !== 0 && !this.#verify(module)) {
-      this.#send({ stale: module });
+      this.#link.send({ stale: module });
     } else if (found instanceof Failure) {
       // A call that was recalled during the import may succeed elsewhere. So may a retry, in a cluster.
       const isOurs = this.#state.begin(call.ticket);
@@ -322,7 +325,7 @@ export class Runner {
     // The next task may keep the timer from firing, and must not count as blocked meanwhile.
     if (this.#blocked > 0) this.#reportBlocked();
     this.#next();
-    if (this.#wasLone && this.#running.size === 0) this.#onIdle();
+    if (this.isIdle) this.#link.onIdle();
   }
 
   #forget(running: RunningCall): void {
@@ -341,7 +344,7 @@ export class Runner {
     const wasBlocked = this.#blocked > 0 && this.#reportBlocked();
     if (outcome === "retry") {
       this.flush();
-      this.#send({ retry: job });
+      this.#link.send({ retry: job });
       return;
     }
     const { call, start, mark, error } = running;
@@ -390,7 +393,7 @@ export class Runner {
       this.#rss = privateMemory();
       this.#rssSampledAt = time;
     }
-    this.#send({
+    this.#link.send({
       done,
       ms: time - this.#since,
       rss: this.#rss,
@@ -441,7 +444,7 @@ export class Runner {
     this.#wasVacant = isVacant;
     // The host must not subtract the count from tasks that have already finished.
     this.flush();
-    this.#send({ blocked, isVacant });
+    this.#link.send({ blocked, isVacant });
     return true;
   }
 
