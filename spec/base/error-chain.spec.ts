@@ -32,6 +32,24 @@ test("each error has its code and other properties, however long its message or 
   expect(errorChainText(large, 2048)).toMatch(/error-chain.spec.ts.*ELARGE/s);
 });
 
+test("a chain that fits is not cut, however unequal its errors are", () => {
+  const [cause, detail] = ["c".repeat(5000), "d".repeat(1500)];
+  const error = Object.assign(new Error("short", { cause: new Error("shorter", { cause }) }), { detail });
+  const whole = errorChainText(error, Infinity);
+  expect(whole).toContain(cause);
+  expect(whole).toContain(detail);
+  expect(errorChainText(error, whole.length)).toBe(whole);
+  expect(errorChainText(error, whole.length - 1).length).toBeLessThan(whole.length);
+});
+
+test("an error has the line and column that a parser gave it, but not those of the engine", () => {
+  expect(titlesOf(Object.assign(new SyntaxError("bad"), { line: 7001, column: 5002 })).slice(1)).toEqual([
+    "  line: 7001",
+    "  column: 5002",
+  ]);
+  expect(titlesOf(Object.assign(new SyntaxError("bad"), { line: 7001 })).slice(1)).toEqual(["  line: 7001"]);
+});
+
 test("a chain has both errors of a failed disposal", () => {
   const error = new SuppressedError(new Error("close"), new Error("work"), "both");
   expect(titlesOf(error).slice(1)).toEqual(["While disposing: Error: close", "Suppressed: Error: work"]);
@@ -51,10 +69,10 @@ test("a cycle, a getter that throws and a missing stack end no chain", () => {
 
 test("a long or wide chain is bounded, and says so", () => {
   const errors = Array.from({ length: 1000 }, (_, i) => new Error(`${i} ${"x".repeat(5000)}`));
-  const wide = errorChainText(new AggregateError(errors), 2048);
+  const wide = errorChainText(new AggregateError(errors), 16_384);
   for (const [i, error] of errors.entries()) error.cause = errors[i + 1];
-  for (const text of [wide, errorChainText(errors[0]!, 2048)]) {
-    expect(text.length).toBeLessThan(17_000);
+  for (const text of [wide, errorChainText(errors[0]!, 16_384)]) {
+    expect(text.length).toBeLessThanOrEqual(16_384);
     expect(text).toContain("Error: 62 x");
     expect(text).toEndWith("Further errors are omitted.");
   }

@@ -1,7 +1,7 @@
 import { isCount } from "../base/arguments.ts";
 import { attempt } from "../base/attempt.ts";
 import { StoreError } from "../base/errors.ts";
-import { errorChainText, truncateMiddle } from "../base/text/error-chain.ts";
+import { errorChainText } from "../base/text/error-chain.ts";
 import { CHANNEL_FAILURE_ROWS } from "../native/layout.ts";
 import { withBriefLockWaits } from "../native/lock-waits.ts";
 import type { ObjectRef } from "../object/ref.ts";
@@ -40,8 +40,7 @@ function describe(error: unknown): { error?: string; stack?: string | undefined 
   try {
     const text =
       error instanceof Error || typeof error === "string" ? String(error) : inspect(error, { compact: true });
-    const stack =
-      error instanceof Error ? truncateMiddle(errorChainText(error, MAX_ERROR_LENGTH), MAX_STACK_LENGTH) : undefined;
+    const stack = error instanceof Error ? errorChainText(error, MAX_STACK_LENGTH) : undefined;
     return { error: text.slice(0, MAX_ERROR_LENGTH), stack };
   } catch {
     return { error: "an error that cannot be converted to a string" };

@@ -160,7 +160,7 @@ test("long errors and logs are cut", async () => {
   expect(many).toMatchObject({ isLogTruncated: true });
   expect(many.log.at(-1)!.printed).toEndWith(" 119\n");
   expect(many.error!.message).toHaveLength(2048);
-  expect(many.error!.stack).toHaveLength(2048);
+  expect(many.error!.stack!.length).toBeWithin(32_000, 32_769);
   expect(many.error!.stack).toContain("monitored-tasks.ts");
 
   const long = await recordOf("done", () => chatty.submit(["first", `${"x".repeat(10_000)}end`]));

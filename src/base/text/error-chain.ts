@@ -3,10 +3,6 @@ import { attempt } from "../attempt.ts";
 
 /** The first this many errors of a chain are shown. */
 const MAX_ERRORS = 64;
-/** A chain may be this many times as long as one error. In a longer one, each error gets less. */
-const MAX_FULL_ERRORS = 8;
-/** Leaves room for the stack beside a large property, such as an HTTP client's request. */
-const MAX_PROPERTIES_LENGTH = 600;
 
 /** The labels of the errors that an error leads to. `error` and `suppressed` belong to a SuppressedError of `using`. */
 const LINKS = { error: "While disposing: ", suppressed: "Suppressed: ", cause: "Caused by: " };
@@ -19,19 +15,28 @@ export function truncateMiddle(text: string, maxLength: number): string {
   return Buffer.from(`${text.slice(0, half)}…${text.slice(1 - half)}`).toString();
 }
 
-/** Formats the stack and properties of an error, and those of its causes and of the errors that it aggregates. `maxLength` is per error. */
+/** Formats the stack and properties of an error, and those of its causes and of the errors that it aggregates. */
 export function errorChainText(error: Error, maxLength: number): string {
-  const texts = Array.from(chainOf(error, "", "", new Set()).take(MAX_ERRORS + 1));
-  if (texts.length > MAX_ERRORS) texts[MAX_ERRORS] = "Further errors are omitted.";
-  const share = Math.min(maxLength, (maxLength * MAX_FULL_ERRORS) / texts.length);
+  const errors = Array.from(chainOf(error, "", "", new Set()).take(MAX_ERRORS + 1));
+  if (errors.length > MAX_ERRORS) errors[MAX_ERRORS] = ["Further errors are omitted."];
+  const texts = errors.flat();
+  // The longest texts share what the others leave.
+  let [left, count] = [maxLength - texts.length + 1, texts.length];
+  for (const length of texts.map(text => text.length).sort((a, b) => a - b)) {
+    if (length * count > left) break;
+    left -= length;
+    count--;
+  }
+  const share = count === 0 ? maxLength : Math.floor(left / count);
   return texts.map(text => truncateMiddle(text, share)).join("\n");
 }
 
-function* chainOf(value: unknown, label: string, indent: string, seen: Set<unknown>): Generator<string, void> {
+function* chainOf(value: unknown, label: string, indent: string, seen: Set<unknown>): Generator<string[], void> {
   const text = seen.has(value)
     ? "an error that is shown above"
     : (attempt(() => textOf(value)) ?? "an unreadable value");
-  yield `${label}${text}`.replace(/^/gm, indent);
+  const properties = value instanceof Error && !seen.has(value) && attempt(() => propertiesOf(value));
+  yield [`${label}${text}`, ...(properties ? [properties] : [])].map(each => each.replace(/^/gm, indent));
   if (!(value instanceof Error) || seen.has(value)) return;
   seen.add(value);
   const errors = read(value, "errors");
@@ -55,14 +60,23 @@ function isLink(key: string, value: unknown): boolean {
 
 /** Formats each property on a line. The code comes first, and need not be enumerable. */
 function propertiesOf(error: Error): string {
-  const keys = new Set(["code", ...Object.keys(error)]).difference(new Set(["name", "message", "stack"]));
+  // In Bun, these stay hidden when a parser overwrites them.
+  const position = ["line", "column"].filter(key => !Object.hasOwn(error, "sourceURL") || !isThrowSite(error, key));
+  const keys = new Set(["code", ...Object.keys(error), ...position]).difference(new Set(["name", "message", "stack"]));
   const lines = [...keys].flatMap(key => {
     const value = read(error, key);
-    return value === undefined || isLink(key, value)
-      ? []
-      : `\n  ${key}: ${inspect(value, { depth: 1, compact: true })}`;
+    return value === undefined || isLink(key, value) ? [] : `  ${key}: ${inspect(value, { depth: 1, compact: true })}`;
   });
-  return truncateMiddle(lines.join(""), MAX_PROPERTIES_LENGTH);
+  return lines.join("\n");
+}
+
+/** Whether an error's `line` or `column` is JavaScriptCore's own: a number that the stack trace does not contradict. */
+export function isThrowSite(error: object, key: string): boolean {
+  const { stack, sourceURL, [key]: position } = error as Record<string, unknown>;
+  if (typeof position !== "number") return false;
+  const afterFile = typeof stack === "string" ? stack.split(`${sourceURL}:`, 2)[1] : undefined;
+  const named = /^(?<line>\d+)(?::(?<column>\d+))?/.exec(afterFile ?? "")?.groups?.[key];
+  return named === undefined || +named === position;
 }
 
 function textOf(value: unknown): string {
@@ -70,7 +84,5 @@ function textOf(value: unknown): string {
   const { name, message, stack } = value;
   const title = message === "" ? name : `${name}: ${message}`;
   // The stack lacks a message that was assigned later.
-  const text =
-    typeof stack !== "string" || stack === "" ? title : stack.includes(message) ? stack : `${title}\n${stack}`;
-  return text + (attempt(() => propertiesOf(value)) ?? "");
+  return typeof stack !== "string" || stack === "" ? title : stack.includes(message) ? stack : `${title}\n${stack}`;
 }

@@ -1,4 +1,5 @@
 import { attempt } from "../../base/attempt.ts";
+import { isThrowSite } from "../../base/text/error-chain.ts";
 import { isPrototypeOfErrorCode, ORIGIN } from "../../runtime/values/error-codes.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
 import {
@@ -110,12 +111,7 @@ function createError(name: string): Error | null {
  */
 export function isOrigin(value: object, key: string | symbol): boolean {
   if (!ORIGIN.has(key) || decoded.has(value) || !isHidden(value, key as string)) return false;
-  if (key !== "line" && key !== "column") return true;
-  const { stack, sourceURL, [key]: position } = value as Record<string, unknown>;
-  if (typeof position !== "number") return false;
-  const afterFile = typeof stack === "string" ? stack.split(`${sourceURL}:`, 2)[1] : undefined;
-  const named = /^(?<line>\d+)(?::(?<column>\d+))?/.exec(afterFile ?? "")?.groups?.[key];
-  return named === undefined || +named === position;
+  return (key !== "line" && key !== "column") || isThrowSite(value, key);
 }
 
 /** Whether an object inherits from Error but was built by an ES5-style constructor. It decodes as a real error. */

@@ -149,11 +149,15 @@ export interface ErrorText {
 }
 
 const MAX_ERROR_TEXT_LENGTH = 2048;
+/** A server retains 1,200 of these. */
+const MAX_ERROR_CHAIN_LENGTH = 32_768;
 
 export function errorTextOf({ data: { message, task, cause }, thrown }: Failure): ErrorText {
+  // The chain repeats the message.
+  const maxLength = Error.isError(cause) ? MAX_ERROR_TEXT_LENGTH : MAX_ERROR_CHAIN_LENGTH;
   return {
-    message: truncateMiddle(message.replaceAll(task, withoutFingerprints), MAX_ERROR_TEXT_LENGTH),
-    stack: Error.isError(cause) ? errorChainText(cause, MAX_ERROR_TEXT_LENGTH) : null,
+    message: truncateMiddle(message.replaceAll(task, withoutFingerprints), maxLength),
+    stack: Error.isError(cause) ? errorChainText(cause, MAX_ERROR_CHAIN_LENGTH) : null,
     thrown: thrown && truncateMiddle(thrown, MAX_ERROR_TEXT_LENGTH),
   };
 }
