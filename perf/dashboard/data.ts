@@ -7,7 +7,9 @@ import type { Trend } from "../history/trend.ts";
 export interface DashboardData {
   /** When the page was generated, in ISO 8601. */
   madeAt: string;
-  recording?: Recording | undefined;
+  recording: Recording;
+  /** Whether `recording` is the run that the documentation quotes, because this checkout has none. */
+  isPublished?: boolean;
   /** The run of the same kind before `recording`. */
   previous?: Recording | undefined;
   comparison?: SavedComparison | undefined;

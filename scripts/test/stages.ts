@@ -52,7 +52,7 @@ async function compareCounts(flag: string): Promise<Outcome> {
  * cores at the end. The first has the specs that run alone, which would later have to wait for all running jobs.
  */
 export const STAGES: readonly Stage[] = [
-  specStage("harness", "the tests of bun perf", ["valgrind", "redis-server", "numpy"], ["perf_tools"]),
+  specStage("harness", "the tests of bun perf", ["valgrind", "redis-server", "numpy", "chromium"], ["perf_tools"]),
   { name: "lint", about: "the linters and type checkers", programs: ["luacheck"], run: lintSteps },
   {
     name: "stepper",

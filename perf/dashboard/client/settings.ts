@@ -15,7 +15,7 @@ export function earlierRunNotes(recording: Recording, benches: readonly string[]
       el(
         "p",
         { class: "caption" },
-        `${bench} is from an earlier run: ${whereOf(environment)}. ${timeText(environment.at)}.`,
+        `${bench} is from ${environment.at < current.at ? "an earlier" : "a later"} run: ${whereOf(environment)}. ${timeText(environment.at)}.`,
       ),
     ];
   });

@@ -10,9 +10,12 @@ import { rowHref, trendHref } from "./links.ts";
 import { standingNote } from "./standing.ts";
 
 /** The terminal's verdict on the latest run, and its revision. */
-export function verdictLine({ recording }: DashboardData): HTMLElement {
-  if (recording === undefined)
-    return el("p", { class: "verdict" }, "No verdict yet: run ", el("code", {}, "bun perf"), ".");
+export function verdictLine({ recording, isPublished }: DashboardData): HTMLElement {
+  if (isPublished) {
+    const run = `Measured at ${revisionText(recording)}, ${timeText(recording.at)}. To measure this machine, run `;
+    const about = el("small", {}, run, el("code", {}, "bun perf"), ".");
+    return el("p", { class: "verdict" }, "These are the published results, from another machine", about);
+  }
   const { hasFailed, text } = verdictOf(recording);
   const benches = new Set(recording.rows.map(({ bench }) => bench))
     .difference(new Set(recording.earlier))
@@ -28,7 +31,7 @@ export function verdictLine({ recording }: DashboardData): HTMLElement {
 
 /** Links to everything that needs attention. */
 export function findings({ recording, trends }: DashboardData): HTMLElement[] {
-  return [...(recording === undefined ? [] : runFindings(recording)), ...historyFindings(trends)];
+  return [...runFindings(recording), ...historyFindings(trends)];
 }
 
 function runFindings(recording: Recording): HTMLElement[] {

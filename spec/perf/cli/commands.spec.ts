@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { allBenches } from "../../../perf/cli/suite.ts";
 import { resolveRevision } from "../../../perf/compare/revision.ts";
+import { percentText, threeDigits } from "../../../perf/dashboard/client/units.ts";
 import { readAnchor } from "../../../perf/history/anchor.ts";
 import { readHistory } from "../../../perf/history/line.ts";
 import { publishedBenches } from "../../../perf/history/showcase.ts";
@@ -12,6 +13,7 @@ import { PROBES } from "../../../perf/probes/list.ts";
 import { exactly } from "../../../perf/stats/sample.ts";
 import { root } from "../../../scripts/paths.ts";
 import { testRoot } from "../../../scripts/support/leftovers.ts";
+import { EXECUTABLE, launch } from "../../server/page/browser.ts";
 import { temporaryFolder } from "../../support/program.ts";
 
 const saved = temporaryFolder("perf");
@@ -490,3 +492,36 @@ describe("bun perf self-test", () => {
     expect((await partsOf("--take", "1")).parts).toEqual(["same code"]);
   }, 240_000);
 });
+
+test.skipIf(EXECUTABLE === undefined)(
+  "the dashboard draws what bun perf, compare and self-test have measured",
+  async () => {
+    using own = temporaryFolder("perf");
+    const run = (...args: string[]) => perfWith({ PLASMID_PERF_KEPT: own.path }, ...args);
+    const [, row] = (await run("peek-held", "--quick", "--json")).out.split("\n", 2).map(line => JSON.parse(line));
+    const { judgements } = JSON.parse((await run("compare", "HEAD", "--only", "peek", "--json", ...TINY)).out);
+    // Only the default number of pairs counts as noise.
+    const { parts } = JSON.parse((await run("self-test", "--take", "1", "--only", "peek", "--json")).out);
+    const path = (await run("dashboard")).out.trim();
+
+    await using browser = await launch();
+    const page = await browser.newPage();
+    const faults: Error[] = [];
+    page.on("pageerror", error => faults.push(error));
+    const expected = {
+      suite: [row.what, `${threeDigits(row.measured.median)} /s`],
+      compare: ["peek", `${percentText(judgements[0].change)} unsure`],
+      noise: ["peek", `${(Math.abs(parts[0].judgements[0].change) * 100).toFixed(1)}% · p95`],
+    };
+    for (const [view, texts] of Object.entries(expected)) {
+      await page.goto(`file://${path}#${view}`);
+      await page.locator(`nav a[aria-current=page][href="#${view}"]`).waitFor();
+      const text = await page.locator("body").innerText();
+      for (const part of [...texts, "1 recorded as this machine's baseline"]) expect(text).toContain(part);
+      expect(text).not.toMatch(/Not measured yet|published|undefined|NaN/);
+      expect(await page.locator("#view .fill").count()).toBeGreaterThan(0);
+    }
+    expect(faults).toEqual([]);
+  },
+  240_000,
+);

@@ -6,6 +6,7 @@ import { type Browser, chromium, type Locator, type Page } from "playwright-core
 import { summaryOf } from "../../../perf/cli/summary.ts";
 import { collect } from "../../../perf/dashboard/collect.ts";
 import { pageOf } from "../../../perf/dashboard/page.ts";
+import { publishedRun } from "../../../perf/history/published.ts";
 import type { Recording } from "../../../perf/history/recording.ts";
 import { trendsOf } from "../../../perf/history/trend.ts";
 import { root } from "../../../scripts/paths.ts";
@@ -398,7 +399,7 @@ describe.skipIf(EXECUTABLE === undefined)("the dashboard in a browser", () => {
     }, 60_000);
   }
 
-  test("a view without measurements shows the command that measures them", async () => {
+  test("a fresh clone shows the published results as such, and the commands that measure the rest", async () => {
     const path = join(directory.path, "bare.html");
     const { history, marks } = fixture;
     writeFileSync(join(directory.path, "none.jsonl"), "");
@@ -406,8 +407,13 @@ describe.skipIf(EXECUTABLE === undefined)("the dashboard in a browser", () => {
     await write(join(directory.path, "nothing"), path);
     Object.assign(fixture, { history, marks });
     await using opened = await open({ path });
+    expect(await opened.page.locator(".verdict").innerText()).toStartWith("These are the published results");
+    expect(await textOf(opened.page)).toContain(
+      `${publishedRun().machine}, Bun ${publishedRun().bun}, the published run`,
+    );
+    expect(await opened.page.locator("#view .fill").count()).toBeGreaterThan(100);
     for (const [hash, command] of Object.entries({
-      suite: "bun perf",
+      sizes: "bun perf",
       history: "bun perf record",
       compare: "bun perf compare",
       noise: "bun perf self-test",

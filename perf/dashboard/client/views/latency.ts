@@ -16,8 +16,8 @@ export const latency: View = {
   id: "latency",
   title: "Latency",
   draw(container, { recording }) {
-    const rows = recording?.rows.filter(row => row.latencies !== undefined) ?? [];
-    if (recording === undefined || rows.length === 0) {
+    const rows = recording.rows.filter(row => row.latencies !== undefined);
+    if (rows.length === 0) {
       container.append(...emptyState(TITLE, "bun perf"));
       return;
     }

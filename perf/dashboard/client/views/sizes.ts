@@ -20,8 +20,8 @@ export const sizes: View = {
   id: "sizes",
   title: "Sizes",
   draw(container, { recording }, parts) {
-    const rows = recording?.rows.filter(row => row.point !== undefined) ?? [];
-    if (recording === undefined || rows.length === 0) {
+    const rows = recording.rows.filter(row => row.point !== undefined);
+    if (rows.length === 0) {
       container.append(...emptyState(TITLE, "bun perf"));
       return;
     }

@@ -35,15 +35,14 @@ const SECTIONS = {
 export const suite: View = {
   id: "suite",
   title: "Suite",
-  draw(container, { recording, previous }, parts) {
-    const all =
-      recording?.rows.filter(row => (speedUp(row) ?? row.standing) !== undefined && row.point === undefined) ?? [];
-    if (recording === undefined || all.length === 0) {
+  draw(container, { recording, previous, isPublished }, parts) {
+    const all = recording.rows.filter(row => (speedUp(row) ?? row.standing) !== undefined && row.point === undefined);
+    if (all.length === 0) {
       container.append(...emptyState(TITLE, "bun perf"));
       return;
     }
     const metric = "Performance relative to the limit or peer measured in the same run, on a log scale up to 100 times";
-    const where = `${whereOf(recording)}${recording.quick ? ", a quick run" : ""}`;
+    const where = `${whereOf(recording)}${isPublished ? ", the published run" : recording.quick ? ", a quick run" : ""}`;
     container.append(...heading(TITLE, metric, "right of the line is better", where, recording.at));
     const benches = [...new Set(all.map(({ bench }) => bench))];
     const selected = benches.find(bench => bench === parts[0]);
