@@ -4,10 +4,13 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Browser, BrowserContextOptions } from "playwright-core";
 import { root } from "../../../scripts/paths.ts";
+import { packEntry } from "../../../src/cache/entry.ts";
 import { Cache } from "../../../src/cache/index.ts";
 import { Channel } from "../../../src/channel/index.ts";
+import { encode } from "../../../src/codec/index.ts";
 import { SharedMap } from "../../../src/collections/index.ts";
 import { Store } from "../../../src/index.ts";
+import { previewOf } from "../../../src/server/preview/preview.ts";
 import type { HeapMap } from "../../../src/store/admin/heap-map.ts";
 import { Counter as SharedCounter } from "../../../src/sync/index.ts";
 import { type ConnectedPool, Pool } from "../../../src/tasks/index.ts";
@@ -231,6 +234,8 @@ describe("a preview", () => {
     using store = Store.open("main", { directory: server.directory });
     const elements: [length: number, (i: number) => unknown][] = [
       [200_000, i => i + 0.1],
+      [250_000, i => i % 100],
+      [250_000, () => null],
       [200_000, i => `word ${i}`],
       [1_200_000, i => ["on", "off"][i % 2]],
       [100_000, i => ({ id: i + 0.1, name: `n${i}` })],
@@ -244,6 +249,27 @@ describe("a preview", () => {
       expect(value).toMatchObject({ kind: "too-large", type: `array, ${length} elements` });
     }
   }, 60_000);
+
+  test("of a large array in a cache has its length", () => {
+    const entry = packEntry(Array(250_000).fill(7), 0.5, Infinity, 0, 0, [], undefined);
+    const message = { inband: encode(entry), buffers: [], references: [] };
+    expect(previewOf(message, undefined, { isInCache: true })).toMatchObject({ type: "array, 250000 elements" });
+  });
+
+  test("of an error, and of a failed task's result, has all of its text", async () => {
+    await using server = await TestServer.start();
+    await using pool = await Pool.open("main", { directory: server.directory, workers: 0 });
+    const long = `${"long ".repeat(4000)}end`;
+    const error = Object.assign(new SyntaxError("bad", { cause: new Error(long) }), { line: 7001, column: 5002 });
+    using stored = pool.store.put({ error });
+    const text = JSON.stringify((await preview(server, String(stored))).value);
+    for (const part of [long, '"7001"', '"5002"']) expect(text).toContain(part);
+    using result = fail.with({ pool }).submit(long);
+    await pool.get(result).catch(() => {});
+    const { value } = await preview(server, String(result));
+    expect(value.root.type).toBe("TaskError");
+    expect(value.root.parts[0].text).toEndWith(long);
+  });
 
   test("of a missing object is refused", async () => {
     await using server = await TestServer.start();
@@ -269,6 +295,17 @@ test("a listing finds a ref, and has the newest first also within a second and i
   using ref = store.put("unnamed");
   for (const text of [` ${ref} `, ref.export()])
     expect((await list(`prefix=${encodeURIComponent(text)}`)).objects).toMatchObject([{ ref: String(ref) }]);
+  const found = async (text: string) => (await list(`search=${encodeURIComponent(text)}`)).objects;
+  const start = String(ref).slice(0, 16);
+  for (const text of [start, `${start}…`, ` ${start}... `, String(ref)])
+    expect(await found(text)).toMatchObject([{ ref: String(ref) }]);
+  using _ = Channel.open(store, "jobs");
+  new SharedCounter(store, "joins").add(1);
+  for (const text of ["jobs", "job", "channel jo"])
+    expect(await found(text)).toMatchObject([{ structure: { kind: "channel", name: "jobs" } }]);
+  expect(await found("jo")).toHaveLength(2);
+  expect(await found("c")).toMatchObject([{ name: "c" }]);
+  expect((await list("prefix=jo")).objects).toEqual([]);
 });
 
 test("the heap map contains the bytes of all objects", async () => {
@@ -599,6 +636,38 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
       await page.locator("dd", { hasText: "sealed" }).waitFor();
       expect(faults).toEqual([]);
     }
+  }, 60_000);
+
+  test("refuses an eviction that it has promised to be a spill, and names what a free would break", async () => {
+    await using served = await TestServer.start({
+      listen: "127.0.0.1:0",
+      "token-file": join(folder.path, "tokens"),
+      spill: [join(folder.path, "promised-spill")],
+    });
+    using store = Store.open("main", { directory: served.directory });
+    const ref = store.put("x".repeat(500_000), { name: "text", pin: false });
+    await using opened = await open({}, WRITE, "#/main/object?name=text", served.addresses[1]);
+    const { page } = opened;
+    await page.getByRole("button", { name: "Evict…" }).click();
+    await page.getByText("will be spilled to disk").waitFor();
+    ref[Symbol.dispose]();
+    await page.getByRole("button", { name: "Evict", exact: true }).click();
+    await page.getByText(/would remove it permanently. Nothing was changed/).waitFor();
+    expect(store.contains("text")).toBe(true);
+
+    const map = SharedMap.from(Array.from({ length: 20_000 }, (_, i) => [i, `value ${i}`] as const));
+    store.put(map, { name: "<b>map" })[Symbol.dispose]();
+    store.update<SharedMap<number, string>>("<b>map", old => old!.with([[17, "new"]]));
+    await page.getByRole("link", { name: "Objects" }).click();
+    await page.getByText("2 objects").waitFor();
+    await page.getByLabel("Show internal objects").check();
+    const part = page.getByRole("row", { name: "part of <b>map" }).getByRole("link");
+    await page.getByLabel("Name begins with").fill(await part.innerText());
+    await page.getByText("1 object", { exact: true }).waitFor();
+    await part.click();
+    await page.getByRole("button", { name: "Free…" }).click();
+    await page.getByText("This breaks what contains it: <b>map.").waitFor();
+    await shoot(page, "free-part");
   }, 60_000);
 
   test("sorts by the sizes that it shows, and lists internal objects only on request", async () => {

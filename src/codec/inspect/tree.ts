@@ -78,9 +78,15 @@ function readNodes(scanner: Scanner, { depth, items, buffers }: TreeOptions): Tr
   }
 }
 
-/** Describes a message's value, like `array, 3 elements`, without reading its contents. @throws DecodeError */
-export function rootTypeOf(message: Uint8Array): string {
+/**
+ * Describes a message's value, like `array, 3 elements`, without reading its contents. With `isWrapped`, the value is the
+ * first element of the message's array.
+ *
+ * @throws DecodeError
+ */
+export function rootTypeOf(message: Uint8Array, isWrapped = false): string {
   const bytes = new Scanner(message);
+  if (isWrapped) readItem(bytes);
   // The code of a long extension follows its lead and its size.
   const code = message[bytes.p] === c.EXT32 ? message[bytes.p + 5] : undefined;
   if (message[bytes.p] === c.STR32 || code === c.EXT_WIDE_TEXT) return "string";

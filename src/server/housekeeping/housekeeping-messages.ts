@@ -29,6 +29,9 @@ export interface Activity {
   caches: (Omit<CacheStats, "processes"> & { name: string })[];
 }
 
+/** What evicting an object does: it keeps the value of one that is held, and removes any other. */
+export type Eviction = "spill" | "remove";
+
 /** A request for a listing, which the thread answers with JSON. */
 export type ListRequest =
   /** A store's channels or memory use, or a page of its objects, cache entries or counters. `list` is the query string. */
@@ -46,7 +49,7 @@ export interface Commands {
   configs: { configs: StoreConfig[] };
   sweep: { sweep: Sweep };
   thresholds: { thresholds: SpillThresholds };
-  evict: { id: number; store: string; evict: string };
+  evict: { id: number; store: string; evict: string; expected?: Eviction | undefined };
   list: { id: number } & Extract<Listing, { list: string }>;
   caches: { id: number } & Extract<Listing, { caches: string[] }>;
   activity: { id: number } & Extract<Listing, { activity: string[] }>;

@@ -3,16 +3,14 @@
 import { attempt } from "../../base/attempt.ts";
 import { PlasmidError, StoreNotFoundError } from "../../base/errors.ts";
 import { channelReports } from "../../channel/tools.ts";
-import { ObjectRef } from "../../object/ref.ts";
 import { dispatcher } from "../../rpc/dispatch.ts";
 import { startInterval, startTimeout } from "../../runtime/time/clock.ts";
-import { maintenanceOf } from "../../store/access.ts";
 import { sweepStores } from "../../store/admin/sweep.ts";
 import { openMessages, type Store } from "../../store/store.ts";
-import { parseTarget } from "../../store/target.ts";
 import { httpErrorOf } from "../http/http-error.ts";
 import { SMALL_BODY_BYTES } from "../http/send.ts";
 import { HOUSEKEEPING_RETRY_MS } from "../timeouts.ts";
+import { evictObject } from "./evict-object.ts";
 import { Housekeeper } from "./housekeeper.ts";
 import type { Activity, Commands, Report, StoreConfig } from "./housekeeping-messages.ts";
 import { cacheTotals, listCaches } from "./list-caches.ts";
@@ -127,9 +125,7 @@ const dispatch = dispatcher<Commands>({
     runOnStore(request, (store, signal) => LISTS[request.of](store, new URLSearchParams(request.list), signal)),
   activity: request => run(request, signal => activityOf(request.activity, signal)),
   caches: request => run(request, signal => listCaches(directory, request.caches, signal)),
-  // Parse with `ObjectRef`, not the store: a ref that the store parses would hold the object and prevent eviction.
-  evict: request =>
-    runOnStore(request, store => void maintenanceOf(store).evict(parseTarget(ObjectRef, request.evict))),
+  evict: request => runOnStore(request, store => void evictObject(store, request.evict, request.expected)),
   cancel: ({ cancel }) => running.get(cancel)?.abort(),
 });
 

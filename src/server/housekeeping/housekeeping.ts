@@ -6,7 +6,15 @@ import { entryPoint } from "../process/entry-point.ts";
 import type { Log } from "../process/log.ts";
 import type { ServeSettings } from "../settings/resolve.ts";
 import { STORE_SWEEP_INTERVAL_MS } from "../timeouts.ts";
-import type { Body, Command, HousekeepingRequest, Listing, Report, Reports } from "./housekeeping-messages.ts";
+import type {
+  Body,
+  Command,
+  Eviction,
+  HousekeepingRequest,
+  Listing,
+  Report,
+  Reports,
+} from "./housekeeping-messages.ts";
 
 /** Maximum concurrent object listings. They share one thread, so more would only use memory and delay the rest. */
 const MAX_LISTINGS = 4;
@@ -52,9 +60,9 @@ export class Housekeeping {
     this.#worker?.postMessage({ thresholds: { spillFrom, spillTo } } satisfies Command);
   }
 
-  /** Evicts an object, given by name or ref, from memory. @throws HttpError */
-  async evict(store: string, target: string): Promise<void> {
-    await this.#run({ store, evict: target });
+  /** Evicts an object, given by name or ref, and its parts from memory. @throws HttpError */
+  async evict(store: string, target: string, expected: Eviction | undefined): Promise<void> {
+    await this.#run({ store, evict: target, expected });
   }
 
   /**

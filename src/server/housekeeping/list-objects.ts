@@ -1,20 +1,24 @@
 import { partitionPoint } from "../../base/arrays/binary-search.ts";
-import { runStepsAsync } from "../../base/async/steps.ts";
+import { runSteps, runStepsAsync } from "../../base/async/steps.ts";
 import { attempt } from "../../base/attempt.ts";
 import { parseEntryName } from "../../cache/names.ts";
 import { ScanFlag } from "../../native/code.ts";
 import { ObjectRow } from "../../native/layout.ts";
-import { isRefText, ObjectRef } from "../../object/ref.ts";
+import { idText, isRefText } from "../../object/ref.ts";
 import { inspectorOf } from "../../store/access.ts";
 import { isInternal } from "../../store/admin/internal-objects.ts";
 import { type ObjectInfo, type ObjectRows, patternsOf, type Scan } from "../../store/admin/object-info.ts";
 import type { Store } from "../../store/store.ts";
-import { prefixOfKind, StructureKind } from "../../store/structure-name.ts";
+import { type Names, prefixOfKind, STRUCTURE_MARK, StructureKind } from "../../store/structure-name.ts";
 import { counterValueOf } from "../../sync/counter.ts";
 import { badRequest, type HttpError } from "../http/http-error.ts";
 import { flag, wholeNumber } from "../http/query.ts";
+import { listedPartsOf, partOwnerSteps } from "./parts.ts";
 
 const MAX_LIMIT = 10_000;
+
+/** A ref, or its start as the page abbreviates it. */
+const REF_START = /^plasmid:([0-9a-f]{1,32})(?:@.*|…|\.{3})?$/;
 
 /** Sort keys. Names sort ascending; the others are negated so that the largest and newest come first. */
 const KEYS = {
@@ -59,28 +63,46 @@ interface Entry {
  * Runs on the housekeeping thread, because the strings of a large page can cause a 10 ms GC pause.
  */
 export async function listObjects(store: Store, query: URLSearchParams, signal?: AbortSignal): Promise<string> {
-  const prefix = query.get("prefix") ?? "";
+  const search = query.get("search") ?? "";
+  const prefix = query.get("prefix") ?? search;
   const hasInternal = !query.has("internal") || flag(query, "internal");
-  // Only for pinned objects: finding the parts touches the object, and a listing must not affect eviction order.
-  const partBytesOf = (info: ObjectInfo) =>
-    info.name !== undefined && info.pins > 0 ? inspectorOf(store).partBytesOf(info) : 0;
-  const ref = isRefText(prefix.trim()) ? ObjectRef.parse(prefix.trim()) : undefined;
+  const partBytesOf = (info: ObjectInfo) => listedPartsOf(store, info).reduce((sum, { bytes }) => sum + bytes, 0);
+  let owners: Map<string, string> | undefined;
+  const ownerOf = ({ name, contained, ref }: ObjectInfo) => {
+    if (name !== undefined || contained === 0) return undefined;
+    owners ??= runSteps(partOwnerSteps(store));
+    return owners.get(ref);
+  };
+  // Compare only the id, because a ref from another node has another slot.
+  const id = search !== "" || isRefText(prefix.trim()) ? REF_START.exec(prefix.trim())?.[1] : undefined;
+  const structures = search === "" ? [] : [Uint8Array.of(STRUCTURE_MARK)];
   const selection: Selection = {
-    scan: { patterns: ref ? [] : patternsOf(prefix) },
+    scan: { patterns: id ? [] : [...patternsOf(prefix), ...structures] },
     matches(rows, row) {
-      // Compare the id, because a ref from another node has another slot.
-      if (ref)
-        return [ref.a, ref.b, ref.c, ref.d].every(
-          (word, i) => rows.word(row, ObjectRow.ref + 4 + 4 * i) === word >>> 0,
-        );
+      if (id && idOf(rows, row).startsWith(id)) return true;
       if (prefix === "" && hasInternal) return true;
       const names = rows.names(row);
-      return (names.name ?? "").startsWith(prefix) && (hasInternal || !isInternal(names));
+      const isFound = (names.name ?? "").startsWith(prefix) || (search !== "" && isStructure(names, search));
+      if (!isFound || hasInternal) return isFound;
+      return !isInternal(names) && (rows.word(row, ObjectRow.contained) === 0 || ownerOf(rows.info(row)) === undefined);
     },
-    describe: info => ({ ...info, partBytes: partBytesOf(info) || undefined }),
+    describe: info => ({ ...info, partBytes: partBytesOf(info) || undefined, partOf: ownerOf(info) }),
     partBytesOf,
   };
   return jsonOf("objects", await runStepsAsync(pageSteps(store, query, selection), signal));
+}
+
+function idOf(rows: ObjectRows, row: number): string {
+  const word = (i: number) => rows.word(row, ObjectRow.ref + 4 * i);
+  return idText({ slot: word(0), a: word(1), b: word(2), c: word(3), d: word(4) });
+}
+
+/** Whether `search` is the start of a structure's name, with or without its kind before it. */
+function isStructure({ structure }: Names, search: string): boolean {
+  return (
+    structure !== undefined &&
+    [search, search.replace(RegExp(`^${structure.kind} `), "")].some(text => structure.name.startsWith(text))
+  );
 }
 
 /** Like `listObjects`, for the entries of a cache. No value is read, so the listing doesn't affect eviction. */

@@ -5,6 +5,7 @@ import { inspectorOf } from "../../store/access.ts";
 import { isInternal } from "../../store/admin/internal-objects.ts";
 import type { Store } from "../../store/store.ts";
 import type { Names } from "../../store/structure-name.ts";
+import { partOwnerSteps } from "./parts.ts";
 
 /** Bounds the memory of a scan. Objects with further prefixes count as `other`, and further creators are omitted. */
 const MAX_TRACKED = 10_000;
@@ -40,7 +41,7 @@ function* reportSteps(store: Store, within: string): Generator<void, object> {
       const own = rows.names(row);
       const mayBePart = owners.size > 0 && own.name === undefined && rows.word(row, ObjectRow.contained) > 0;
       const owner = mayBePart ? owners.get(rows.info(row).ref) : undefined;
-      const names = owner ?? own;
+      const names = owner === undefined ? own : { name: owner, structure: undefined };
       const bytes = rows.wide(row, ObjectRow.extent);
       const isPinned = owner !== undefined || rows.word(row, ObjectRow.pins) > 0;
       const object = { count: 1, bytes, pinnedBytes: isPinned ? bytes : 0 };
@@ -62,24 +63,6 @@ function* reportSteps(store: Store, within: string): Generator<void, object> {
     groups: other.count === 0 ? largest : [...largest, other],
     pinnedByCreator: largestFirst(creators.values()).map(({ pinnedBytes: _, ...creator }) => creator),
   };
-}
-
-/**
- * Maps the ref of each part of an updated collection to the name of one collection that has it. Only for pinned ones:
- * finding the parts touches the object, and a report must not affect eviction order.
- */
-function* partOwnerSteps(store: Store): Generator<void, Map<string, Names>> {
-  const inspector = inspectorOf(store);
-  const owners = new Map<string, Names>();
-  for (const rows of inspector.pages()) {
-    for (let row = 0; row < rows.count; row++) {
-      if (rows.word(row, ObjectRow.references) === 0 || rows.word(row, ObjectRow.pins) === 0) continue;
-      const names = rows.names(row);
-      if (names.name !== undefined) for (const { ref } of inspector.partsOf(rows.info(row))) owners.set(ref, names);
-    }
-    yield;
-  }
-  return owners;
 }
 
 /** Returns the total for a key, or undefined if it is new and too many are tracked. */

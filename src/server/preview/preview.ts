@@ -4,6 +4,7 @@ import { unpackEntry } from "../../cache/entry.ts";
 import { DecodeError, decode } from "../../codec/index.ts";
 import { treeLines } from "../../codec/inspect/print-tree.ts";
 import { readTree, rootTypeOf } from "../../codec/inspect/tree.ts";
+import { isStoredError } from "../../codec/wire/errors.ts";
 import { type PartMessages, partRefsOf, referenceTable, withParts } from "../../copy/stored-parts.ts";
 import { isTable } from "../../formats/arrow.ts";
 import { type NestedCell, rowsOf } from "../../formats/cells.ts";
@@ -70,11 +71,11 @@ export function previewOf(
   parts: PartMessages = new Map(),
   { keys = [], maxNodes, isInCache }: PreviewOptions = {},
 ): Preview {
-  if (inband.length > MAX_BYTES) {
-    // A cache's entry is a wrapper, whose type says nothing about the value.
-    const type = isInCache ? undefined : attempt(() => rootTypeOf(inband));
+  const tooLarge = (): Preview => {
+    const type = keys.length > 0 ? undefined : attempt(() => rootTypeOf(inband, isInCache));
     return { kind: "too-large", bytes: inband.length, type, text: startOfString(inband, MAX_ROOT_TEXT_LENGTH) };
-  }
+  };
+  if (inband.length > MAX_BYTES) return tooLarge();
   const options = { unknown: "keep", maxElements: MAX_ELEMENTS } as const;
   try {
     const table = referenceTable(references, parts, part =>
@@ -86,7 +87,10 @@ export function previewOf(
     // Building the preview can fail too, because it decodes the first entries of collections.
     return previewValue(entryAt(entry === undefined ? value : entry.value, keys), maxNodes);
   } catch (error) {
+    // The result of a failed call throws its error when it is decoded.
+    if (isStoredError(error)) return previewValue(error, maxNodes);
     if (!(error instanceof DecodeError)) throw error;
+    if (error.message.includes("maxElements")) return tooLarge();
     const lines = treeLines(readTree(inband, { depth: 6, items: 30, buffers }));
     return { kind: "message", reason: error.message, lines: lines.take(MAX_LINES).toArray() };
   }

@@ -20,6 +20,8 @@ const MAX_CHILDREN = 100;
 /** Default for the maximum nodes in the whole tree. */
 const MAX_NODES = 2000;
 export const MAX_ROOT_TEXT_LENGTH = 10_000;
+/** The strings in errors are shown in full, up to this many characters in all for each node that the tree may have. */
+const ERROR_TEXT_PER_NODE = 500;
 /** Maximum bytes decoded from the entries of all collections in the tree. More would block the event loop. */
 const MAX_DECODED_BYTES = 2 ** 21;
 
@@ -40,12 +42,14 @@ class Skipped {
 export function treeOf(value: unknown, maxNodes = MAX_NODES): PreviewNode {
   const root: PreviewNode =
     typeof value === "string" ? { type: "text", text: truncate(value, MAX_ROOT_TEXT_LENGTH) } : nodeOf(value);
-  const queue: { node: PreviewNode; value: unknown }[] = [{ node: root, value }];
+  const queue = [{ node: root, value, isInError: false }];
   // Expand each object only once, which also handles cycles.
   const seen = new Set<unknown>();
   let left = maxNodes;
   const remaining = { bytes: MAX_DECODED_BYTES };
-  for (const { node, value } of queue) {
+  let errorTextLeft = maxNodes * ERROR_TEXT_PER_NODE;
+  for (const { node, value, ...parent } of queue) {
+    const isInError = parent.isInError || value instanceof Error;
     const container = containerOf(value);
     if (container === undefined || container.count === 0) continue;
     if (seen.has(value)) {
@@ -57,8 +61,12 @@ export function treeOf(value: unknown, maxNodes = MAX_NODES): PreviewNode {
     for (const [key, child] of container.entries(remaining).take(Math.min(MAX_CHILDREN, left))) {
       left--;
       const childNode = { key: truncate(key), ...nodeOf(child) };
+      if (isInError && typeof child === "string") {
+        childNode.text = truncate(child, Math.max(MAX_TEXT_LENGTH, errorTextLeft));
+        errorTextLeft -= childNode.text.length;
+      }
       node.parts.push(childNode);
-      queue.push({ node: childNode, value: child });
+      queue.push({ node: childNode, value: child, isInError });
     }
     const more = container.count - node.parts.length;
     if (more > 0) node.more = more;

@@ -3,7 +3,7 @@ import { isRefText, localText, ObjectRef } from "../../object/ref.ts";
 import { refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
-import type { ServerCall, ServerContext, ServerRoute } from "../context.ts";
+import type { ServerCall, ServerRoute } from "../context.ts";
 import { badRequest, HttpError } from "../http/http-error.ts";
 import { checkContent } from "../http/message.ts";
 import { evaluatePreconditions, isConditional, isCreateOnly } from "../http/preconditions.ts";
@@ -141,7 +141,8 @@ interface Action {
   about: string;
   /** Descriptions of the action's own errors, by status. */
   errors?: Readonly<Record<number, string>>;
-  act(store: Store, name: string, context: ServerContext): void | Promise<void>;
+  query?: ServerRoute["query"];
+  act(store: Store, name: string, call: ServerCall): void | Promise<void>;
 }
 
 const CONDITIONS = [
@@ -254,9 +255,15 @@ const ACTIONS: Readonly<Record<string, Action>> = {
     act: (store, name) => store.touch(parseTarget(refsOf(store), name)),
   },
   evict: {
-    about: "Evicts an object from memory: spills it to disk, or removes it if it has no pin or holder.",
-    errors: { 400: "the object cannot be evicted" },
-    act: (store, name, { housekeeping }) => housekeeping.evict(store.name, name),
+    about: "Evicts an object and its parts from memory: spills it to disk, or removes it if it has no pin or holder.",
+    query: [{ name: "expect", about: "spill or remove: refuse if evicting would do the other" }],
+    errors: { 400: "the object cannot be evicted", 412: `${UNMET}, or \`expect\` does not apply` },
+    act(store, name, { query, context }) {
+      const expected = query.get("expect") ?? undefined;
+      if (expected !== undefined && expected !== "spill" && expected !== "remove")
+        throw badRequest(`expect is ${JSON.stringify(expected)}: use spill or remove`);
+      return context.housekeeping.evict(store.name, name, expected);
+    },
   },
 };
 
@@ -282,17 +289,17 @@ function routesFor(path: string): ServerRoute[] {
       handle: remove,
     },
     ...Object.entries(ACTIONS).map(
-      ([action, { about, errors, act }]): ServerRoute => ({
+      ([action, { about, errors, query = [], act }]): ServerRoute => ({
         method: "POST",
         path: `${path}/${action}`,
-        query: named,
+        query: [...named, ...query],
         headers: CONDITIONS,
         about,
         access: "write",
         answers: { 204: "done", 412: UNMET, ...errors },
         async handle(call) {
           const store = storeOf(call);
-          await act(store, checkedTargetOf(call, store), call.context);
+          await act(store, checkedTargetOf(call, store), call);
           call.response.writeHead(204).end();
         },
       }),
@@ -314,7 +321,12 @@ export const OBJECT_ROUTES: readonly ServerRoute[] = [
     access: "read",
     query: [
       { name: "prefix", about: "only names with this prefix" },
-      { name: "internal", about: "false omits Plasmid's own bookkeeping objects", type: "boolean" },
+      { name: "search", about: "only objects and structures whose name or ref begins with this text" },
+      {
+        name: "internal",
+        about: "false omits Plasmid's own bookkeeping objects, and those with `partOf`",
+        type: "boolean",
+      },
       ...PAGING,
       NAME,
       ENTRY,

@@ -6,7 +6,7 @@ import { channelReport } from "../../channel/tools.ts";
 import { partRefsOf } from "../../copy/stored-parts.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { isRefText, ObjectRef } from "../../object/ref.ts";
-import { inspectorOf, structuresOf } from "../../store/access.ts";
+import { inspectorOf, refsOf, structuresOf } from "../../store/access.ts";
 import { siteSteps } from "../../store/admin/site-file.ts";
 import type { Store } from "../../store/store.ts";
 import { StructureKind, type StructureName } from "../../store/structure-name.ts";
@@ -65,6 +65,7 @@ async function describe(call: ServerCall): Promise<object> {
   if (object === undefined) throw notFound("the object is gone");
   // The description can change even though the object cannot, so never respond with 304.
   evaluatePreconditions(request, objectValidators(ref));
+  if (refsOf(store).originOf(ref)?.isHere === false) Object.assign(object, { isCopy: true });
   const creator = processId(object.creator, object.creatorNamespace);
   if (creator.pid !== 0) object.site = await runStepsAsync(siteSteps(creator, store.name, object.ref));
   const containers = object.contained === 0 ? [] : await runStepsAsync(inspectorOf(store).containerSteps(ref));
@@ -83,13 +84,16 @@ async function describe(call: ServerCall): Promise<object> {
     const infos = Array.from(partRefsOf(message).values(), part => inspectorOf(store).objectInfo(part));
     const partBytes = infos.reduce((sum, info) => sum + (info?.bytes ?? 0), 0);
     const isInCache = cacheNameOf(store.name) !== undefined;
-    const preview = await previewIn(messages, message, staysOnDisk, { keys: query.getAll("entry"), isInCache });
+    const keys = query.getAll("entry");
+    const preview = await previewIn(messages, message, staysOnDisk, { keys, isInCache });
     const target = object.name === undefined || object.name.startsWith("-") ? object.ref : object.name;
-    const value = withCommand(preview, ["get", target, "--store", store.name], call.context.settings.directory);
+    const words = ["get", target, ...keys.map(key => `--key=${key}`), "--store", store.name];
+    const value = withCommand(preview, words, call.context.settings.directory);
     const entry = isInCache ? parseEntryName(object.name ?? "") : undefined;
     // Reading may have restored the object.
     const { state, extent } = inspectorOf(store).objectInfo(ref) ?? object;
-    const current = { ...object, state, extent, partBytes: partBytes || undefined, entry };
+    const hasPartsInMemory = infos.some(info => info?.state === "sealed") || undefined;
+    const current = { ...object, state, extent, partBytes: partBytes || undefined, hasPartsInMemory, entry };
     return { object: current, holders, contains, containedIn, value };
   } finally {
     lease.finish();

@@ -62,13 +62,13 @@ export class Inspector {
   }
 
   /**
-   * Describes the parts of an object, without reading them. Finds none if the object is on disk, or has very many refs.
+   * Describes the parts of an object, without reading them. Finds none if the object is on disk, or has over `maxRefs` refs.
    * For an object with refs, this counts as a use.
    */
-  partsOf(info: ObjectInfo): ObjectInfo[] {
+  partsOf(info: ObjectInfo, maxRefs = MAX_INSPECTED_REFS): ObjectInfo[] {
     const { ref, state, references } = info;
-    if (state !== "sealed" || references === 0 || references > MAX_INSPECTED_REFS) return [];
-    if (this.#codec.busy) return this.#codec.reentrant(() => this.partsOf(info));
+    if (state !== "sealed" || references === 0 || references > maxRefs) return [];
+    if (this.#codec.busy) return this.#codec.reentrant(() => this.partsOf(info, maxRefs));
     const parts = this.#withMessage(ObjectRef.parse(ref), message =>
       envelopeOf(message.inband)?.parts.flatMap(index => message.references[index] ?? []),
     );

@@ -196,6 +196,8 @@ export interface ObjectRow extends Related {
   bytes: number;
   /** The size of the parts that a version of a collection shares with others. */
   partBytes?: number;
+  /** In a listing, the collection whose size includes this object. */
+  partOf?: string;
   createdAt: string;
   pins: number;
   contained: number;
@@ -219,7 +221,7 @@ export interface Related {
 }
 
 export interface ObjectDetails {
-  object: ObjectRow & { site?: string; creatorNamespace?: number };
+  object: ObjectRow & { site?: string; creatorNamespace?: number; isCopy?: true; hasPartsInMemory?: true };
   holders: (ProcessId & { kind: string; count: number })[];
   contains: Related[];
   containedIn: Related[];

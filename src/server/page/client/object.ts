@@ -2,7 +2,7 @@ import type { Preview } from "../../preview/types.ts";
 import { change, get, showRefusal, storePath } from "./api.ts";
 import { holdersOf } from "./cluster.ts";
 import { ApiError } from "./connection.ts";
-import type { ObjectDetails, ObjectRow, Process, Related } from "./data.ts";
+import type { ObjectDetails, Process, Related } from "./data.ts";
 import { button, confirmed, el, facts, failure, fields, labelled, onTyped, searchFields, table } from "./elements.ts";
 import { reasonsOf, titleOf } from "./objects.ts";
 import { bytesText, countText, processText } from "./units.ts";
@@ -10,6 +10,7 @@ import { valueElements } from "./value.ts";
 import { addressOf, type View, type ViewContext } from "./view.ts";
 
 const MAX_LINKS = 50;
+const MAX_NAMED_CONTAINERS = 10;
 const HOLD_LABELS: Record<string, string> = { lease: "view", handle: "ref", containment: "contained" };
 
 export const object: View = {
@@ -126,22 +127,33 @@ function related(store: string, title: string, objects: readonly Related[], coun
   return [el("h2", {}, title), el("ul", { class: "refs" }, ...items)];
 }
 
-function evictionText(row: ObjectRow, canSpill: boolean): string {
+function evictionText(row: ObjectDetails["object"], canSpill: boolean): string {
+  const parts = (text: string) => (row.partBytes === undefined ? "" : ` Its parts go too, unless ${text}.`);
   if (reasonsOf(row) === "nothing")
-    return "The object is unreferenced, so it will be removed from the store permanently.";
-  if (!canSpill) return "The store has no spill directory, so it refuses to evict an object that is still held.";
+    return `The object is unreferenced, so it will be removed from the store permanently.${parts("something else holds them")}`;
   if (row.leases > 0) return "A process has views of the object, so it stays in memory until they are released.";
-  return "The object will be spilled to disk. The next read waits until it is restored.";
+  if (row.isCopy) return "The object is a copy, which will be dropped. The next read fetches it from another node.";
+  if (!canSpill) return "The store has no spill directory, so it refuses to evict an object that is still held.";
+  return `The object will be spilled to disk.${parts("a process has views of them")} The next read waits until it is restored. It stays there only while something holds it.`;
 }
 
-function actions(context: ViewContext, row: ObjectRow, canSpill: boolean): HTMLElement {
+function freeText({ object, containedIn }: ObjectDetails): string {
+  const about = "The object will be removed permanently. Existing views remain valid.";
+  if (containedIn.length === 0) return about;
+  const named = containedIn.toSorted((a, b) => Number(b.name !== undefined) - Number(a.name !== undefined));
+  const titles = named.slice(0, MAX_NAMED_CONTAINERS).map(titleOf);
+  if (object.contained > titles.length) titles.push(`${countText(object.contained - titles.length)} more`);
+  return `${about} This breaks what contains it: ${titles.join(", ")}.`;
+}
+
+function actions(context: ViewContext, row: ObjectDetails["object"], canSpill: boolean): HTMLElement {
   const { store, container } = context;
   const status = el("div", { role: "status" });
-  const run = async (question: string, about: string, action: string, method: string, rest: string) => {
+  const run = async (question: string, about: string, action: string, method: string, rest: string, query = {}) => {
     if (!(await confirmed(context, question, about, action))) return false;
     try {
       // Use the ref, since the name may have been rebound to another object.
-      await change(method, storePath(store, rest, { name: row.ref }));
+      await change(method, storePath(store, rest, { name: row.ref, ...query }));
       return true;
     } catch (error) {
       showRefusal(status, error);
@@ -162,7 +174,8 @@ function actions(context: ViewContext, row: ObjectRow, canSpill: boolean): HTMLE
   const evict = async () => {
     const isHeld = reasonsOf(row) !== "nothing";
     const about = evictionText(row, canSpill);
-    if (!(await run(`Evict ${titleOf(row)}?`, about, "Evict", "POST", "objects/evict"))) return;
+    const expect = isHeld ? "spill" : "remove";
+    if (!(await run(`Evict ${titleOf(row)}?`, about, "Evict", "POST", "objects/evict", { expect }))) return;
     if (isHeld) refresh();
     else showRemoved("was evicted");
   };
@@ -171,15 +184,18 @@ function actions(context: ViewContext, row: ObjectRow, canSpill: boolean): HTMLE
     container.replaceChildren(el("p", { role: "status" }, `${titleOf(row)} ${state}. `, back));
   };
   const free = async () => {
-    const about = "The object will be removed permanently. Existing views remain valid.";
+    // It may have got containers since the page was drawn.
+    const about = freeText(await get(storePath(store, "preview", { name: row.ref }), context.signal));
     if (await run(`Free ${titleOf(row)}?`, about, "Free", "DELETE", "objects")) showRemoved("was freed");
   };
   const refresh = () => void show(context, false).catch(error => status.replaceChildren(failure(error)));
   const buttons = fields(
     button("Refresh", refresh),
     ...(row.pins > 0 ? [button("Unpin…", () => void unpin())] : []),
-    ...(row.state === "sealed" ? [button("Evict…", () => void evict())] : []),
-    button("Free…", () => void free(), { class: "danger" }),
+    ...(row.state === "sealed" || (row.state === "spilled" && row.hasPartsInMemory)
+      ? [button("Evict…", () => void evict())]
+      : []),
+    button("Free…", () => void free().catch(error => status.replaceChildren(failure(error))), { class: "danger" }),
   );
   return el("div", {}, buttons, status);
 }

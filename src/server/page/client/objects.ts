@@ -47,8 +47,8 @@ function tableOf(
     columns: ["Name", "Size", "Held by", "State", "Age"],
     cells: row => [
       el("a", { href: addressOf(store, "object", { name: row.name ?? row.ref }), title: titleOf(row) }, titleOf(row)),
-      bytesText(row.bytes + (row.partBytes ?? 0)),
-      reasonsOf(row),
+      row.partOf === undefined ? bytesText(row.bytes + (row.partBytes ?? 0)) : "–",
+      row.partOf === undefined ? reasonsOf(row) : `part of ${row.partOf}`,
       row.state,
       ageText(row.createdAt),
     ],
@@ -81,7 +81,7 @@ export const objects: View = {
         "",
         addressOf(store, "objects", { prefix, sort, internal: internal.checked ? "true" : "" }),
       );
-      list.replaceChildren(tableOf(context, { prefix, internal: String(internal.checked) }, sort, status));
+      list.replaceChildren(tableOf(context, { search: prefix, internal: String(internal.checked) }, sort, status));
     };
     const order = choice(ORDERS, query.get("sort") ?? "", load);
     const internal = el("input", { type: "checkbox" });
@@ -89,7 +89,7 @@ export const objects: View = {
     internal.addEventListener("change", load);
     onTyped(search, load);
     const controls = searchFields(
-      labelled("Name begins with, or ref is", search),
+      labelled("Name begins with, or ref", search),
       labelled("Order", order),
       labelled("Show internal objects", internal),
       button("Refresh", load),

@@ -43,7 +43,7 @@ export function valueElements(store: string, value: Preview, openLevels = OPEN_L
         el(
           "p",
           {},
-          `The value takes ${bytesText(value.bytes)}, too much to show here. On the server's machine, this prints it:`,
+          `The value, of ${bytesText(value.bytes)}, is too large to show here. On the server's machine, this prints it:`,
         ),
         el("pre", { class: "output" }, value.command ?? ""),
         ...(value.text === undefined

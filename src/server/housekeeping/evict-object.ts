@@ -1,0 +1,55 @@
+import { InvalidArgumentError } from "../../base/errors.ts";
+import { ObjectRef } from "../../object/ref.ts";
+import { inspectorOf, maintenanceOf, refsOf } from "../../store/access.ts";
+import type { ObjectInfo } from "../../store/admin/object-info.ts";
+import type { Store } from "../../store/store.ts";
+import { parseTarget } from "../../store/target.ts";
+import { HttpError } from "../http/http-error.ts";
+import type { Eviction } from "./housekeeping-messages.ts";
+import { partsOf } from "./parts.ts";
+
+const REFUSALS = {
+  spill: "nothing holds the object now, so evicting it would remove it permanently",
+  remove: "something holds the object now, so evicting it would not remove it",
+};
+
+function evictionOf({ pins, contained, leases, handles }: ObjectInfo): Eviction {
+  return pins + contained + leases + handles > 0 ? "spill" : "remove";
+}
+
+/** Evicts an object with its parts. @throws HttpError if that would have another effect than `expected` */
+export function evictObject(store: Store, text: string, expected: Eviction | undefined): void {
+  const [inspector, maintenance] = [inspectorOf(store), maintenanceOf(store)];
+  // A ref that the store parses would hold the object.
+  const target = parseTarget(ObjectRef, text);
+  const ref = typeof target === "string" ? refsOf(store).lookUp(target) : refsOf(store).localRef(target);
+  if (ref === undefined) {
+    // The core reports why the object is missing.
+    maintenance.evict(target);
+    return;
+  }
+  // Neither dead processes nor the lookup above may count as holders.
+  maintenance.reap();
+  maintenance.finishReleases();
+  const info = inspector.objectInfo(ref);
+  if (info !== undefined && expected !== undefined && expected !== evictionOf(info))
+    throw new HttpError(412, "ERR_PLASMID_MATCH", `${REFUSALS[expected]}. Nothing was changed: check it again`);
+  const parts = info === undefined ? [] : partsOf(store, info, Infinity);
+  // Without a spill directory, the core would remove an object that has only weak pins.
+  using _ = expected === "spill" ? refsOf(store).tryHold(ref) : undefined;
+  const evict = (each: ObjectRef, mayStay: boolean) => {
+    try {
+      maintenance.evict(each);
+    } catch (error) {
+      if (!(mayStay && error instanceof InvalidArgumentError)) throw error;
+    }
+  };
+  // A version with few changes can be too small to spill by itself.
+  evict(ref, parts.length > 0 && info!.leases === 0 && inspector.spillSettings() !== undefined);
+  const isRemoved = inspector.objectInfo(ref) === undefined;
+  for (const part of parts.map(({ ref }) => ObjectRef.parse(ref))) {
+    const left = inspector.objectInfo(part);
+    // Another version may hold it, or have views of it.
+    if (left?.state === "sealed" && !(isRemoved && evictionOf(left) === "spill")) evict(part, true);
+  }
+}
