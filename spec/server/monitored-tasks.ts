@@ -1,5 +1,6 @@
 /** Tasks for the tests of the server's record of recent tasks. */
 import { existsSync } from "node:fs";
+import { setTimeout } from "node:timers/promises";
 import { writeAll } from "../../src/base/system/write-all.ts";
 import { actor, task, taskContext } from "../tasks/package.ts";
 
@@ -54,6 +55,30 @@ export const Uploader = actor(
     }
     crash(): void {
       process.exit(3);
+    }
+  },
+);
+
+/** Waits for the file `gate`, if there is one. Then it throws for the item "bad", and exits for "fatal". */
+async function work(item: string, gate?: string): Promise<string> {
+  const { signal } = taskContext()!;
+  while (gate !== undefined && !existsSync(gate)) await setTimeout(2, undefined, { signal });
+  if (item === "bad") throw new RangeError("a bad item");
+  if (item === "fatal") process.exit(3);
+  return item;
+}
+
+export const prepare = task(import.meta, "prepare", work);
+
+export const Model = actor(
+  import.meta,
+  "Model",
+  class {
+    embed(item: string, gate?: string): Promise<string> {
+      return work(item, gate);
+    }
+    pid(): number {
+      return process.pid;
     }
   },
 );

@@ -55,6 +55,6 @@ export function testProgress(pool: () => Pool | ConnectedPool, create: CreateCyc
     await queued;
     await other[Symbol.asyncDispose]();
     await errorOf(other.ping());
-    await reaches({ waiting: 0, running: 0, done: 6, failed: 3 });
+    await reaches({ waiting: 0, running: 0, done: 6, failed: 1 });
   }, 60_000);
 }

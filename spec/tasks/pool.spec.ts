@@ -64,9 +64,9 @@ describe.each([2, 0])("a pool with %d workers", workers => {
       yield text as never;
       throw new RangeError("no more items");
     }
-    const { failed } = pool.progress();
+    const { done } = pool.progress();
     expect(await pool.map(tasks.fail, items()).catch(error => error)).toBeInstanceOf(RangeError);
-    while (pool.progress().failed === failed) await Bun.sleep(1);
+    while (pool.progress().done === done) await Bun.sleep(1);
     expect(pool.store.contains(text)).toBe(false);
   });
 

@@ -303,7 +303,7 @@ export class Pool extends PoolClient implements AsyncDisposable {
    * ```
    */
   progress(): Progress {
-    const progress = this.#host.progressWithCalls;
+    const { progress } = this.#host;
     return { ...progress, waiting: progress.waiting + this.sender.deferred.all.size };
   }
 

@@ -24,7 +24,7 @@ import { until } from "../../support/until.ts";
 import { resize } from "../../tasks/burst-tasks.ts";
 import { Counter, fail, gated } from "../../tasks/defined.ts";
 import { TestServer } from "../client.ts";
-import { CHAIN, chatty, Uploader, upload } from "../monitored-tasks.ts";
+import { CHAIN, chatty, Model, prepare, Uploader, upload } from "../monitored-tasks.ts";
 import { EXECUTABLE, launch, openPage, READ, SHOTS, seriousFaults, shoot, WRITE } from "./browser.ts";
 
 test("the page loads only files of its server, and its policy allows no others", async () => {
@@ -532,12 +532,12 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     const running = gated.submit(gate, "done");
     fail.submit("<b>no</b>");
     await page.getByRole("link", { name: "Tasks" }).click();
-    await page.getByRole("cell", { name: "gated" }).waitFor();
+    await page.getByRole("region", { name: "Unfinished tasks" }).getByRole("cell", { name: "gated" }).waitFor();
     await page.getByRole("cell", { name: "<i>visits</i>" }).waitFor();
     writeFileSync(gate, "");
     await pool!.get(running);
-    await page.getByLabel(/^The last 10 seconds: 2 tasks in 1 worker/).waitFor();
-    await page.getByText("2, 1 of them failed").waitFor();
+    await page.getByLabel(/^The last 10 seconds: 2 calls in 1 process/).waitFor();
+    await page.getByRole("row", { name: "fail 0 0 0 1 0 –" }).waitFor();
     const saved = page.waitForEvent("download");
     await page.getByRole("button", { name: "Save the trace" }).click();
     const trace = JSON.parse(readFileSync(await (await saved).path(), "utf8"));
@@ -552,7 +552,7 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     await using opened = await open({}, READ, "#/main/tasks?state=failed&name=chat");
     const { page, faults } = opened;
     await page.getByRole("cell", { name: "RangeError: <i>broken</i>", exact: true }).waitFor();
-    expect(await page.locator(".recent tbody tr").count()).toBe(1);
+    expect(await page.getByRole("region", { name: "Recent calls" }).locator("tbody tr").count()).toBe(1);
     await page.getByLabel("Span").selectOption("last second");
     const texts = await page.locator(".timeline > text").allTextContents();
     expect(texts).toContainEqual(expect.stringMatching(/^pid \d+$/));
@@ -588,6 +588,56 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
 
   /** Starts a server with an empty store. */
   const startOwn = () => TestServer.start({ listen: "127.0.0.1:0", "token-file": join(folder.path, "tokens") });
+
+  test("shows how far a job is, its slow stage, and the death of its actor, also after its end", async () => {
+    await using served = await TestServer.start({
+      listen: "127.0.0.1:0",
+      "token-file": join(folder.path, "tokens"),
+      workers: "1",
+      modules: [join(root, "spec")],
+    });
+    await using opened = await open({}, READ, "#/main/tasks", served.addresses[1]);
+    const { page, faults } = opened;
+    const rowOf = (table: string, name: RegExp) =>
+      page.getByRole("region", { name: table, exact: true }).getByRole("row", { name });
+    {
+      await using own = await Pool.connect("main", { directory: served.directory });
+      await using models = await Model.createGroup({ pool: own, size: 2, restarts: 1, idempotent: true });
+      const gate = join(folder.path, "job-gate");
+      const items = await own.map(prepare, [..."abcdefghijk"], { chunk: 1 });
+      const calls = Promise.allSettled([...items, "bad"].map(item => models.embed(item, gate)));
+      await rowOf("Calls", /^Model.embed 10 2 0 0 0 –$/).waitFor();
+      await rowOf("Calls", /^prepare 0 0 11 0 0 [\d.]+ ms$/).waitFor();
+      await rowOf("Groups", /^Model 2 10 2$/).waitFor();
+      await page.getByText("11 of 23 calls have finished.").waitFor();
+      const pid = Number(
+        await rowOf("Actors", /^Model/)
+          .first()
+          .getByRole("cell")
+          .nth(4)
+          .innerText(),
+      );
+      expect(pid).toBeGreaterThan(1);
+      process.kill(pid, "SIGKILL");
+      await rowOf("Deaths of actors", new RegExp(`^Model restarted .* ${pid} .*SIGKILL`)).waitFor();
+      await shoot(page, "job-running");
+      writeFileSync(gate, "");
+      await calls;
+    }
+    await page.reload();
+    await page.getByText("No call is waiting or running.").waitFor();
+    await rowOf("Deaths of actors", /SIGKILL/).waitFor();
+    await page.getByLabel("Span").selectOption("last hour");
+    await page.getByLabel(/^The last hour: 23 calls/).waitFor();
+    await shoot(page, "job-ended");
+    expect(await seriousFaults(page)).toEqual([]);
+    await rowOf("Calls", /^Model.embed 0 0 11 1 0 [\d.]+ m?s$/)
+      .getByRole("link")
+      .click();
+    await page.getByText("1 of 1", { exact: true }).waitFor();
+    await rowOf("Recent calls", /^Model.embed failed .*RangeError: a bad item$/).waitFor();
+    expect(faults).toEqual([]);
+  }, 120_000);
 
   test("shows who has filled the store with pinned objects, also after its exit", async () => {
     await using served = await startOwn();
@@ -652,7 +702,8 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     await page.getByText("will be spilled to disk").waitFor();
     ref[Symbol.dispose]();
     await page.getByRole("button", { name: "Evict", exact: true }).click();
-    await page.getByText(/would remove it permanently. Nothing was changed/).waitFor();
+    const outcome = page.locator("main .failure, dd:text-is('spilled')");
+    expect(await outcome.innerText()).toContain("would remove it permanently. Nothing was changed");
     expect(store.contains("text")).toBe(true);
 
     const map = SharedMap.from(Array.from({ length: 20_000 }, (_, i) => [i, `value ${i}`] as const));

@@ -51,7 +51,10 @@ test("an eviction is refused if it would not do what the request expects", async
   expect(await evict(server, "a/evict?expect=remove")).toEqual([412, expect.stringContaining("something holds")]);
   ref[Symbol.dispose]();
   for (const target of ["a", encodeURIComponent(String(ref))])
-    expect(await evict(server, `${target}/evict?expect=spill`)).toEqual([412, expect.stringContaining("nothing holds")]);
+    expect(await evict(server, `${target}/evict?expect=spill`)).toEqual([
+      412,
+      expect.stringContaining("nothing holds"),
+    ]);
   expect(await evict(server, "a/evict?expect=")).toEqual([400, expect.stringContaining("spill or remove")]);
   expect(stateOf()).toBe("sealed");
   expect(await evict(server, `evict?expect=remove&name=${ref}`)).toBe(204);

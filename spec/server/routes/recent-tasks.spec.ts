@@ -91,9 +91,7 @@ test("the log of a running task can be read", async () => {
 test("every way to fail leaves its reason", async () => {
   const unstorable = await recordOf("failed", () => tasks.unreadable.submit());
   expect(unstorable.error!.message).toContain("WeakMap");
-  const late = await recordOf("cancelled", () =>
-    tasks.failsLate.with({ timeout: 20 }).submit(join(folder.path, "late")),
-  );
+  const late = await recordOf("failed", () => tasks.failsLate.with({ timeout: 20 }).submit(join(folder.path, "late")));
   expect(late.error!.message).toContain("it took longer than 20 ms");
   const died = await recordOf("failed", () => tasks.die.submit());
   expect(died).toMatchObject({ durationMs: null, endMs: expect.any(Number), error: { stack: null } });
@@ -118,10 +116,10 @@ test("an actor's method that throws, its crash and its constructor leave their r
   expect(broken.error!.stack).toMatch(CHAIN);
   const { tasks: all, failures } = await recent();
   expect(failures.slice(0, 3).map(({ id }) => id)).toEqual([broken.id, crashed.id, thrown.id]);
-  expect(all.filter(({ task }) => task.startsWith("Uploader"))).toHaveLength(3);
+  expect(all.filter(({ task }) => task.startsWith("Uploader"))).toHaveLength(4);
 });
 
-test("an actor's call that times out is recorded once, and one that its caller aborts is not", async () => {
+test("an actor's call that times out has failed, and one that its caller aborts is cancelled", async () => {
   await using uploader = await Uploader.create();
   const controller = new AbortController();
   const aborted = uploader.with({ signal: controller.signal }).hang();
@@ -141,8 +139,9 @@ test("an actor's call that times out is recorded once, and one that its caller a
       .catch(() => {}),
   );
   await uploader.ping();
-  expect((await recent()).tasks.filter(({ id }) => id >= queued.id)).toMatchObject([
+  expect((await recent()).tasks.filter(({ id, state }) => id >= queued.id && state !== "done")).toMatchObject([
     { id: running.id, task: "Uploader.hang", error: expect.stringContaining("longer than 100 ms"), isActor: true },
+    { task: "Uploader.hang", state: "cancelled" },
     { task: "Uploader.ping", error: expect.stringContaining("longer than 1 ms"), isActor: true },
   ]);
 });

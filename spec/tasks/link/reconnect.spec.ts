@@ -99,7 +99,7 @@ test("after kill -9, idempotent tasks run again, the others fail, and new calls 
   expect((await stale).message).toMatch(/server has restarted/);
   expect(await (await created).add(1)).toBe(6);
   await until(() => pool.progress().done === 17);
-  expect(pool.progress()).toEqual({ waiting: 0, running: 0, done: 17, failed: 5 });
+  expect(pool.progress()).toEqual({ waiting: 0, running: 0, done: 17, failed: 3 });
   expect([runsIn(log), pool.workers, pool.isConnected]).toEqual([2, 2, true]);
 });
 
@@ -123,7 +123,7 @@ test("after SIGTERM, running tasks finish with their subtasks, and queued idempo
   expect(await pool.store.get(queued)).toEqual(queued.map((_, i) => `item ${i}`));
   expect([await pool.get(late), runsIn(log)]).toEqual([1, 1]);
   await until(() => pool.progress().done === 1504);
-  expect(pool.progress()).toEqual({ waiting: 0, running: 0, done: 1504, failed: 2 });
+  expect(pool.progress()).toEqual({ waiting: 0, running: 0, done: 1504, failed: 0 });
 });
 
 test("a call waits only for reconnectTimeout, but the pool reconnects later too", async () => {

@@ -159,7 +159,7 @@ test("a cancelled task that ignores its signal does not delay the next one in a 
   expect(await pool.get(tasks.add.submit(1, 2))).toBe(3);
   expect(await late).toBeInstanceOf(TaskCancelledError);
   expect(await signalled).toBeInstanceOf(TaskCancelledError);
-  expect(pool.progress()).toEqual({ waiting: 0, running: 0, done: 3, failed: 2 });
+  expect(pool.progress()).toEqual({ waiting: 0, running: 0, done: 3, failed: 1 });
 }, 60_000);
 
 test("an actor finishes its calls before it stops", async () => {

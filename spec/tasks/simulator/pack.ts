@@ -22,6 +22,10 @@ export class SimulatedPack implements Pack {
     throw new Error("The state machine must not search for results.");
   }
 
+  countByTask(): [string, number][] {
+    return this.#jobs.map(({ call }) => [call.task, 1]);
+  }
+
   peek(): Job[] {
     return [...this.#jobs];
   }

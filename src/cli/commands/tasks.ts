@@ -1,10 +1,13 @@
 import { printable } from "../../base/text/printable.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
+import { unixMs } from "../../runtime/process/process.ts";
 import type { CancelledTask } from "../../server/routes/stop-work.ts";
 import { reportOf, stopEach, type TaskOptions, taskCommand } from "../shared/cluster-server.ts";
 import { count, UsageError } from "../shared/command.ts";
 import { print, printJson } from "../shared/output.ts";
 import { formatAge, printableTable } from "../shared/text.ts";
+
+const DEFAULT_LIMIT = 1000;
 
 interface Options extends TaskOptions {
   cancel?: string[];
@@ -15,8 +18,9 @@ export const tasks = taskCommand("tasks", {
   usage: "[OPTION...]",
   summary: "list or cancel the tasks on the local server",
   about:
-    "Lists the workers of `plasmid serve --workers N` and the unfinished tasks, running ones first. AGE counts from " +
-    "when a task's arguments were ready. --cancel aborts a task's signal, and stops it by force a second later. Its " +
+    "Counts the calls of each task and method on `plasmid serve --workers N`. Lists its groups, the deaths of actors, " +
+    "the workers and the unfinished tasks, running ones first. A task's AGE counts from " +
+    "when its arguments were ready. --cancel aborts a task's signal, and stops it by force a second later. Its " +
     "caller gets a TaskCancelledError, and it is not retried. In a cluster, use the task's own node or the one that " +
     "runs it. Exits with 1 if a task is unknown or has already ended.",
   examples: [
@@ -50,8 +54,35 @@ async function list(options: Options): Promise<void> {
     printJson(rest);
     return;
   }
-  const { waiting, running, done, failed, workers, tasks: found } = report;
-  print(`${waiting} waiting, ${running} running, ${done} done, ${failed} of them failed\n`);
+  const { waiting, running, done, failed, cancelled, calls, groups, deaths, workers, tasks: found } = report;
+  const finished = `${done - failed - cancelled} done, ${failed} failed, ${cancelled} cancelled`;
+  print(`${waiting} waiting, ${running} running, ${finished}\n`);
+  const printTable = (columns: string[], rows: (string | number)[][]) =>
+    rows.length > 0 &&
+    print(
+      `${printableTable(
+        columns,
+        rows.map(row => row.map(String)),
+      )}\n`,
+    );
+  printTable(
+    ["CALLS OF", "WAITING", "RUNNING", "DONE", "FAILED", "CANCELLED", "MEDIAN"],
+    calls.map(({ task, waiting, running, succeeded, failed, cancelled, medianMs }) => [
+      ...[task, waiting, running, succeeded, failed, cancelled],
+      medianMs === null ? "–" : `${Number(medianMs.toPrecision(3))} ms`,
+    ]),
+  );
+  printTable(
+    ["GROUP", "ACTORS", "WAITING", "RUNNING"],
+    groups.map(({ type, actors, waiting, running }) => [type, actors.length, waiting, running]),
+  );
+  printTable(
+    ["DEATH OF", "PROCESS", "AGE", "THEN", "CAUSE"],
+    deaths.map(({ type, name = type, pid, atMs, willRestart, cause }) => [
+      ...[name, pid || "–", formatAge(unixMs() - atMs), willRestart ? "restarted" : "stopped"],
+      cause.replace(/\s+/g, " "),
+    ]),
+  );
   const rowOf = ({ pid, tasks: count, finished, rss }: (typeof workers)[number]) => [
     String(pid),
     String(count),
@@ -68,5 +99,6 @@ async function list(options: Options): Promise<void> {
     id,
   ]);
   print(`\n${printableTable(["TASK", "STATE", "WORKER", "AGE", "ID"], rows)}`);
-  if (found.length < waiting + running) print("… and more: use --limit");
+  if (found.length === (options.limit ?? DEFAULT_LIMIT) && found.length < waiting + running)
+    print("… and more: use --limit");
 }

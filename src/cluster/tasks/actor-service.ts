@@ -6,7 +6,7 @@ import { inNextTurn, now, startTimeout } from "../../runtime/time/clock.ts";
 import { gateOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { errorIn } from "../../tasks/protocol/arguments.ts";
-import { cancelledCall, failureOf, rejectResults } from "../../tasks/protocol/failure.ts";
+import { cancelledCall, failureOf, rejectResults, requestedErrors } from "../../tasks/protocol/failure.ts";
 import { resultsOf } from "../../tasks/protocol/task-call.ts";
 import { CALL_DEDUPLICATION_MS } from "../timeouts.ts";
 import type { TaskDeps } from "./deps.ts";
@@ -142,7 +142,11 @@ export class ActorService {
       () => {
         for (const ref of needs ?? []) this.#deps.host.release(ref);
         const error = attempt(() => gateOf(store).tryNow(store => errorIn(store, promised)));
-        entry.end = { number, slots: [promised.slot >>> 0], hasFailed: error !== undefined };
+        entry.end = {
+          number,
+          slots: [promised.slot >>> 0],
+          hasFailed: error !== undefined && !requestedErrors.has(error as object),
+        };
         if (caller.outbox.push(entry.end) > 1) return;
         this.reports.add();
         inNextTurn(() => void this.#report(caller).finally(() => this.reports.done()));

@@ -22,19 +22,20 @@ export function evictObject(store: Store, text: string, expected: Eviction | und
   const [inspector, maintenance] = [inspectorOf(store), maintenanceOf(store)];
   // A ref that the store parses would hold the object.
   const target = parseTarget(ObjectRef, text);
-  const ref = typeof target === "string" ? refsOf(store).lookUp(target) : refsOf(store).localRef(target);
-  if (ref === undefined) {
+  maintenance.reap();
+  const found = typeof target === "string" ? refsOf(store).lookUp(target) : target;
+  // A ref from another node has another slot. Looking it up by its id would hold the object for a moment.
+  const isSame = ({ ref }: ObjectInfo) => ObjectRef.parse(ref).equals(found!);
+  const info = found && (inspector.objectInfo(found) ?? inspector.objects({}).find(isSame));
+  if (info === undefined) {
     // The core reports why the object is missing.
     maintenance.evict(target);
     return;
   }
-  // Neither dead processes nor the lookup above may count as holders.
-  maintenance.reap();
-  maintenance.finishReleases();
-  const info = inspector.objectInfo(ref);
-  if (info !== undefined && expected !== undefined && expected !== evictionOf(info))
+  const ref = ObjectRef.parse(info.ref);
+  if (expected !== undefined && expected !== evictionOf(info))
     throw new HttpError(412, "ERR_PLASMID_MATCH", `${REFUSALS[expected]}. Nothing was changed: check it again`);
-  const parts = info === undefined ? [] : partsOf(store, info, Infinity);
+  const parts = partsOf(store, info, Infinity);
   // Without a spill directory, the core would remove an object that has only weak pins.
   using _ = expected === "spill" ? refsOf(store).tryHold(ref) : undefined;
   const evict = (each: ObjectRef, mayStay: boolean) => {
@@ -45,7 +46,7 @@ export function evictObject(store: Store, text: string, expected: Eviction | und
     }
   };
   // A version with few changes can be too small to spill by itself.
-  evict(ref, parts.length > 0 && info!.leases === 0 && inspector.spillSettings() !== undefined);
+  evict(ref, parts.length > 0 && info.leases === 0 && inspector.spillSettings() !== undefined);
   const isRemoved = inspector.objectInfo(ref) === undefined;
   for (const part of parts.map(({ ref }) => ObjectRef.parse(ref))) {
     const left = inspector.objectInfo(part);

@@ -11,6 +11,7 @@ import { HttpError } from "../http/http-error.ts";
 import { VERSION_INFO } from "../process/version.ts";
 import type { ServedStores } from "../stores/served-stores.ts";
 import { demandOf, type ResourceDemand } from "../tasks/demand.ts";
+import { type CallReport, hostReportOf } from "../tasks/host-report.ts";
 import { ACTIVITY_TIMEOUT_MS } from "../timeouts.ts";
 
 type Series = readonly [labels: Record<string, string | number>, value: number];
@@ -96,8 +97,7 @@ function addCluster(registry: Registry, node: NodeService, lineage: LineageStats
 function taskMetrics(hosts: ReadonlyMap<string, TaskHost>): Metric[] {
   const reports = [...hosts].map(([store, host]) => ({
     store,
-    actors: host.actors,
-    ...host.progress,
+    ...hostReportOf(host, 0),
     ...demandOf(host.scheduler),
   }));
   const of = (read: (report: (typeof reports)[number]) => number) =>
@@ -108,12 +108,27 @@ function taskMetrics(hosts: ReadonlyMap<string, TaskHost>): Metric[] {
     );
   const demand = (["queued", "running"] as const).flatMap(state => byResource(state, { state }));
   const oldest = "How long the oldest queued task has been ready to start; 0 if there is none";
+  const byTask = (read: (row: CallReport) => number | null, labels = {}) =>
+    reports.flatMap(({ store, calls }) =>
+      calls.flatMap((row): Series[] =>
+        read(row) === null ? [] : [[{ store, task: row.task, ...labels }, read(row)!]],
+      ),
+    );
+  const unfinished = (["waiting", "running"] as const).flatMap(state => byTask(row => row[state], { state }));
+  const outcomes = ["succeeded", "failed", "cancelled"] as const;
+  const finished = outcomes.flatMap(outcome => byTask(row => row[outcome], { outcome }));
+  const median = byTask(({ medianMs }) => medianMs && medianMs / 1000);
   return [
-    ["waiting_tasks", "Tasks not yet assigned to a worker", of(report => report.waiting)],
-    ["running_tasks", "Tasks assigned to a worker", of(report => report.running)],
-    ["finished_tasks_total", "Finished tasks, including failed ones", of(report => report.done)],
-    ["failed_tasks_total", "Tasks that failed or were cancelled", of(report => report.failed)],
+    ["calls", "Unfinished calls of a task or method", unfinished],
+    ["calls_finished_total", "Finished calls of a task or method", finished],
+    ["calls_median_duration_seconds", "Median duration of the latest successful calls of a task or method", median],
+    ["waiting_tasks", "Calls not yet assigned to a worker or started by an actor", of(report => report.waiting)],
+    ["running_tasks", "Calls assigned to a worker or started by an actor", of(report => report.running)],
+    ["finished_tasks_total", "Finished calls, including failed and cancelled ones", of(report => report.done)],
+    ["failed_tasks_total", "Calls that failed or timed out", of(report => report.failed)],
+    ["cancelled_tasks_total", "Calls that were cancelled", of(report => report.cancelled)],
     ["actors", "Live actors", of(report => report.actors.length)],
+    ["actor_deaths_total", "Processes of actors that died or failed to start", of(report => report.deathCount)],
     ["oldest_queued_task_age_seconds", oldest, of(report => report.oldestQueuedMs / 1000)],
     ["resource_demand", "Amount of a resource that queued or running tasks need", demand],
     ["resource_capacity", "Amount of a resource that the server has", byResource("capacity")],

@@ -28,7 +28,8 @@ export const TASK_ROUTES: readonly ServerRoute[] = [
   {
     method: "GET",
     path: "/v1/stores/{store}/tasks",
-    about: "The workers, the unfinished tasks, the actors with their `state`, and the demand for resources.",
+    about:
+      "The counts of `calls` by task and method, the workers, the unfinished tasks, the actors with their `state`, their `groups` and `deaths`, and the demand for resources.",
     access: "read",
     query: [
       { name: "limit", about: `how many tasks to list (${LISTED.usual}; at most ${LISTED.max})`, type: "integer" },
@@ -43,7 +44,7 @@ export const TASK_ROUTES: readonly ServerRoute[] = [
   {
     method: "GET",
     path: "/v1/stores/{store}/tasks/trace",
-    about: "The last 10,000 tasks in the format of Chrome's trace viewer.",
+    about: "The last 10,000 calls of tasks and actors in the format of Chrome's trace viewer.",
     access: "read",
     answers: RESPONSES,
     handle: ({ context, path, response }) =>
@@ -52,7 +53,7 @@ export const TASK_ROUTES: readonly ServerRoute[] = [
   {
     method: "GET",
     path: "/v1/stores/{store}/tasks/recent",
-    about: `The last ${MAX_RECENT_TASKS} tasks and the last ${MAX_RECENT_FAILURES} failures, newest first. Running tasks are included once they print something, and calls of actors if they fail.`,
+    about: `The last ${MAX_RECENT_TASKS} calls of tasks and actors, and the last ${MAX_RECENT_FAILURES} failures, newest first. Running tasks are included once they print something.`,
     access: "read",
     answers: RESPONSES,
     handle: call => sendReport(call, () => listRecent(call)),

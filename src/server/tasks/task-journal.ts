@@ -1,26 +1,37 @@
 import { Ring } from "../../base/arrays/ring.ts";
+import { truncateMiddle } from "../../base/text/error-chain.ts";
 import { unixMs } from "../../runtime/process/process.ts";
 import { withoutFingerprints } from "../../tasks/protocol/definitions.ts";
 import { type ErrorText, errorTextOf, type Failure } from "../../tasks/protocol/failure.ts";
 import type { Printed } from "../../tasks/protocol/messages.ts";
 import type { FinishedTask } from "../../tasks/protocol/trace.ts";
-import type { Journal } from "../../tasks/scheduler/task-history.ts";
+import {
+  type ActorDeath,
+  type CallOutcome,
+  type Journal,
+  type MethodEnd,
+  outcomeOfJob,
+} from "../../tasks/scheduler/task-history.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";
 
 export const MAX_RECENT_TASKS = 1000;
 /** Failures are retained separately too, so that a stream of successful tasks doesn't push them out. */
 export const MAX_RECENT_FAILURES = 200;
+export const MAX_RECENT_DEATHS = 100;
 
 /** Limits on the console output retained per task. The oldest output is dropped first. */
 const MAX_LOG_LENGTH = 4096;
 const MAX_LOG_WRITES = 100;
 
-/** What is known about a recent task. */
+/** `atMs` is Unix time in milliseconds. */
+export type DeathRecord = ActorDeath & { readonly atMs: number };
+
+/** What is known about a recent call of a task or an actor. */
 export interface TaskRecord {
   /** Unique until the host restarts. */
   readonly id: number;
   readonly task: string;
-  state: "running" | "done" | "failed" | "cancelled";
+  state: "running" | CallOutcome;
   /** The process of its last attempt, or 0 if it is unknown or the task never started. */
   pid: number;
   attempts: number;
@@ -32,7 +43,7 @@ export interface TaskRecord {
   readonly log: Printed[];
   isLogTruncated: boolean;
   /** The output of an actor is not recorded. */
-  readonly isActor?: true;
+  readonly isActor?: true | undefined;
 }
 
 /** Retains the outcomes, errors and console output of a server's recent tasks, in bounded memory. */
@@ -42,6 +53,9 @@ export class TaskJournal implements Journal {
   readonly #open = new Map<Job, TaskRecord>();
   readonly #recent = new Ring<TaskRecord>(MAX_RECENT_TASKS);
   readonly #failures = new Ring<TaskRecord>(MAX_RECENT_FAILURES);
+  readonly #deaths = new Ring<DeathRecord>(MAX_RECENT_DEATHS);
+  deathCount = 0;
+  #lastId = 0;
 
   /** `origin` is the host's start time in milliseconds since the Unix epoch. */
   constructor(origin: number) {
@@ -56,6 +70,11 @@ export class TaskJournal implements Journal {
   /** Tasks that failed or timed out, most recent first. */
   get failures(): TaskRecord[] {
     return this.#failures.toArray().reverse();
+  }
+
+  /** Most recent first. */
+  get deaths(): DeathRecord[] {
+    return this.#deaths.toArray().reverse();
   }
 
   onPrinted(job: Job, pid: number, { printed, isError }: Printed): void {
@@ -74,56 +93,71 @@ export class TaskJournal implements Journal {
     }
   }
 
-  onRun(job: Job, { pid, start, duration }: FinishedTask, error: ErrorText | undefined): void {
+  onRun(job: Job, run: FinishedTask, error: ErrorText | undefined): void {
     const record = this.#recordOf(job);
-    record.pid = pid;
-    record.endMs = this.#origin + (start + duration) / 1000;
-    record.durationMs = duration / 1000;
+    record.pid = run.pid;
+    this.#setRun(record, run);
     record.error = error ?? null;
   }
 
   onEnd(job: Job, failure: Failure | undefined): void {
     const record = this.#recordOf(job);
     this.#open.delete(job);
-    record.state = job.state as TaskRecord["state"];
     record.attempts = job.attempt;
-    record.endMs ??= unixMs();
     if (failure !== undefined) {
       record.pid ||= failure.data.pid;
       record.error = errorTextOf(failure);
     }
-    this.#recent.push(record);
-    if (job.state === "failed" || (job.state === "cancelled" && job.cancelReason !== "request"))
-      this.#failures.push(record);
+    this.#add(record, outcomeOfJob(job));
   }
 
-  onActorFailure(call: Pick<TaskRecord, "id" | "task" | "pid" | "durationMs" | "error">): void {
-    const { id, task, ...outcome } = call;
-    const record: TaskRecord = { ...newRecord(id, task), ...outcome, state: "failed", endMs: unixMs(), isActor: true };
-    this.#recent.push(record);
-    this.#failures.push(record);
+  onMethodEnd({ task, outcome, pid, run, error }: MethodEnd): void {
+    const record = this.#newRecord(task, true);
+    record.pid = pid;
+    if (run !== undefined) this.#setRun(record, run);
+    record.error = error ?? null;
+    this.#add(record, outcome);
+  }
+
+  onDeath({ type, cause, ...death }: ActorDeath): void {
+    const text = truncateMiddle(withoutFingerprints(cause), MAX_LOG_LENGTH);
+    this.#deaths.push({ ...death, type: withoutFingerprints(type), cause: text, atMs: unixMs() });
+    this.deathCount++;
   }
 
   forget(job: Job): void {
     this.#open.delete(job);
   }
 
-  #recordOf(job: Job): TaskRecord {
-    return this.#open.getOrInsertComputed(job, ({ number, call }) => newRecord(number, call.task));
+  #setRun(record: TaskRecord, { start, duration }: Pick<FinishedTask, "start" | "duration">): void {
+    record.endMs = this.#origin + (start + duration) / 1000;
+    record.durationMs = duration / 1000;
   }
-}
 
-function newRecord(id: number, task: string): TaskRecord {
-  return {
-    id,
-    task: withoutFingerprints(task),
-    state: "running",
-    pid: 0,
-    attempts: 1,
-    endMs: null,
-    durationMs: null,
-    error: null,
-    log: [],
-    isLogTruncated: false,
-  };
+  #add(record: TaskRecord, outcome: CallOutcome): void {
+    record.state = outcome;
+    record.endMs ??= unixMs();
+    this.#recent.push(record);
+    if (outcome === "failed") this.#failures.push(record);
+  }
+
+  #recordOf(job: Job): TaskRecord {
+    return this.#open.getOrInsertComputed(job, ({ call }) => this.#newRecord(call.task));
+  }
+
+  #newRecord(task: string, isActor?: true): TaskRecord {
+    return {
+      id: ++this.#lastId,
+      task: withoutFingerprints(task),
+      state: "running",
+      pid: 0,
+      attempts: 1,
+      endMs: null,
+      durationMs: null,
+      error: null,
+      log: [],
+      isLogTruncated: false,
+      isActor,
+    };
+  }
 }

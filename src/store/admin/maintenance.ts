@@ -67,11 +67,6 @@ export class Maintenance {
     this.#segment.core.plasmid_reap(this.#segment.at);
   }
 
-  /** Completes the releases that this process has queued. */
-  finishReleases(): void {
-    this.#segment.core.plasmid_drain(this.#segment.at);
-  }
-
   /** Spills an object to disk, or evicts it if it is unreferenced. */
   evict(target: Target): void {
     this.#refs.call(target, this.#segment.byRef.evict, false);

@@ -8,9 +8,9 @@ export interface Progress {
   readonly waiting: number;
   /** Those assigned to a worker, or started by their actor. */
   readonly running: number;
-  /** Finished ones, including failed ones. */
+  /** Finished ones, including failed and cancelled ones. */
   readonly done: number;
-  /** The finished ones that have failed. */
+  /** The finished ones that have failed or timed out. Cancelled ones don't count. */
   readonly failed: number;
 }
 

@@ -70,8 +70,9 @@ export class GroupHost {
     this.#settings = actors[0]!.settings;
     const state = new ActorState<Call>({ concurrency: Infinity, restarts: 0 });
     state.open("process", now());
-    this.queue = new ActorQueue(services.store, this.#settings.type, state, {
+    this.queue = new ActorQueue(services, this.#settings.type, state, {
       send: calls => this.#onReady(calls),
+      pid: () => 0,
       onFinished: services.onFinished,
       cancelTask: () => undefined,
     });
@@ -106,9 +107,10 @@ export class GroupHost {
     this.queue.add({ ...request, needs: needs ?? request.needs, loan: call }, true);
   }
 
-  cancel(_store: Store, result: ObjectRef): boolean {
+  cancel(store: Store, result: ObjectRef): boolean {
     const call = this.queue.find(result);
-    if (call !== undefined) this.queue.drop(call);
+    if (call !== undefined) this.queue.cancel(store, call);
+    if (call?.state === "sent") this.queue.drop(call);
     return call !== undefined;
   }
 

@@ -10,12 +10,11 @@ import { attachmentOf, type GatedStore, gateOf, pendingOf } from "../../store/ac
 import type { Store } from "../../store/store.ts";
 import { Child } from "../process/child.ts";
 import { workerVersionError } from "../process/worker-version.ts";
-import { errorIn, freeArguments } from "../protocol/arguments.ts";
+import { freeArguments } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
-import { ActorDiedError, TaskCancelledError, TaskError, WorkerDiedError } from "../protocol/errors.ts";
+import { ActorDiedError, TaskError, WorkerDiedError } from "../protocol/errors.ts";
 import {
   cancelledCall,
-  type ErrorText,
   errorTextOf,
   type Failure,
   failureOf,
@@ -156,8 +155,9 @@ export class ActorHost {
     this.#job = settings.guest?.job;
     if (settings.isRestart) this.traits = { hasWith: false };
     this.#state = new ActorState(settings, settings.usedRestarts);
-    this.queue = new ActorQueue(services.store, settings.type, this.#state, {
+    this.queue = new ActorQueue(services, settings.type, this.#state, {
       send: calls => this.#send(calls),
+      pid: () => this.#pid,
       onFinished: (call, hasFailed) => {
         services.onFinished(call, hasFailed);
         this.onChange(call);
@@ -262,7 +262,6 @@ export class ActorHost {
     const call = this.queue.find(result);
     if (call === undefined) return false;
     this.takeReplies();
-    if (!call.isCancelled) this.#recordTimeout(store, call);
     this.queue.cancel(store, call);
     if (call.state !== "sent") return true;
     if (this.#process === undefined) this.#command({ cancel: call.number });
@@ -347,7 +346,7 @@ export class ActorHost {
       for (const call of this.#state.close("lost")) this.#fail(call, this.exitReason);
       for (const call of this.#state.calls.values()) {
         if (guest === undefined) this.#fail(call, this.exitReason);
-        else this.queue.remove(call, "returned");
+        else this.queue.remove(call, true);
       }
       if (this.isAbandoned) this.queue.cancelSubtasks();
       guest?.onExit(this.exitReason);
@@ -401,7 +400,7 @@ export class ActorHost {
         resources: { ...this.#job?.call.sharedUnits, ...this.#job?.units },
       },
       reportsAtOnce: guest !== undefined,
-      reportsErrors: this.#services.scheduler.history.journal !== undefined,
+      origin: this.#services.scheduler.history.journal && workers.open.origin,
     };
     const [expire, kill] = [this.#expire.bind(this), () => this.#process?.kill()];
     const timers = new CallTimers({ store, state: this.#state, expire, kill });
@@ -421,14 +420,13 @@ export class ActorHost {
       this.#open("process", outcome.value);
     },
     onReply: (number, value) => this.queue.onReply(number, value),
-    onCalled: ({ called, failed }) => {
+    onCalled: ({ called, failed, runs }) => {
       const time = now();
       for (const number of called) {
         const call = this.#state.calls.get(number);
-        if (call?.state === "sent") this.queue.finish(call, time, failed?.includes(number) === true);
+        if (call?.state === "sent") this.queue.finish(call, time, failed?.includes(number) === true, runs?.[number]);
       }
     },
-    onThrew: ({ threw, error, durationMs }) => this.#record(threw, error, durationMs),
     onRequest: (message, from) => this.#services.onRequest(message, from, this),
     onExit: store => {
       const time = now();
@@ -471,23 +469,16 @@ export class ActorHost {
     this.#deaths++;
     this.#lossReason = withoutFingerprints(why).split("\n", 1)[0];
     this.#log(event, { reason: this.#lossReason, willRestart });
+    if (event === "actor left its node") return;
+    const { type, name } = this.settings;
+    const death = { id: this.id, type, name, pid: this.#pid, node: this.#node, cause: why, willRestart };
+    this.#services.scheduler.history.journal?.onDeath(death);
   }
 
   #noteFailure(error: unknown): void {
     this.#startFailure = failureOf(error, { task: this.settings.type, pid: 0 });
-    this.#record(this.settings.type, errorTextOf(this.#startFailure));
-  }
-
-  #record(task: string, error: ErrorText, durationMs: number | null = null): void {
-    const { scheduler } = this.#services;
-    scheduler.history.journal?.onActorFailure({ id: scheduler.nextNumber(), task, pid: this.#pid, durationMs, error });
-  }
-
-  // The caller enforces a timeout, and stores its error before it cancels the call.
-  #recordTimeout(store: Store, { request }: Call): void {
-    const error = this.#services.scheduler.history.journal && errorIn(store, request.result);
-    if (!(error instanceof TaskCancelledError) || requestedErrors.has(error)) return;
-    this.#record(`${this.settings.type}.${request.method}`, { message: error.message, stack: null });
+    const failed = { task: this.settings.type, outcome: "failed", pid: this.#pid } as const;
+    this.#services.scheduler.history.journal?.onMethodEnd({ ...failed, error: errorTextOf(this.#startFailure) });
   }
 
   // No instance exists, because neither a process nor a node could be found for it.
@@ -532,7 +523,6 @@ export class ActorHost {
     if (this.queue.giveBack(call, mayHaveStarted)) return;
     const ended = { ...exit, pid: this.#pid, node: this.#node };
     const failure = actorGone(`${this.settings.type}.${call.request.method}`, ended, this.#isStopping);
-    if (!exit.isRequested) this.#record(failure.data.task, errorTextOf(failure));
     this.queue.fail(call, failure);
   }
 
@@ -599,6 +589,8 @@ export class ActorHost {
         const call = this.#state.calls.get(number);
         if (call?.state !== "sent") return;
         collect(call.request);
+        // Each node counts the calls that it ran.
+        call.outcome ??= hasFailed ? "failed" : "done";
         this.queue.finish(call, now(), hasFailed);
       },
     };
@@ -634,9 +626,13 @@ function versions(): typeof import("../code/version.ts") {
 }
 
 /** Fails a call that arrives after its actor has stopped. */
-export function refuseCall({ store, onFinished }: ActorServices, call: MethodCall, ended: EndedActor): void {
-  rejectResults(store, resultsOf(call), actorGone(`${ended.type}.${call.method}`, ended));
+export function refuseCall({ store, scheduler, onFinished }: ActorServices, call: MethodCall, ended: EndedActor): void {
+  const [task, { result }] = [`${ended.type}.${call.method}`, call];
+  const failure = actorGone(task, ended);
+  rejectResults(store, resultsOf(call), failure);
+  const outcome = ended.isRequested ? "cancelled" : "failed";
+  scheduler.history.countMethod({ task, outcome, pid: 0, result, error: errorTextOf(failure) });
   freeArguments(store, call.args);
-  onFinished(call, true);
+  onFinished(call, outcome === "failed");
   call.onReply?.();
 }

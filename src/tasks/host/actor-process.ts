@@ -32,7 +32,6 @@ export interface ProcessEvents {
   onConstructed(outcome: { readonly value: ActorTraits } | { readonly error: unknown }): void;
   onReply(call: number, value: string): void;
   onCalled(report: WorkerReports["called"]): void;
-  onThrew(report: WorkerReports["threw"]): void;
   onRequest(message: FromClient, from: Client): void;
   /** Runs in the store's gate, and so is repeated if the lock is stuck. */
   onExit(store: Store): void;
@@ -128,11 +127,10 @@ export class ActorProcess {
     this.#events.onConstructed(outcome);
   }
 
-  readonly #receive = dispatcher<Pick<WorkerReports, "called" | "clock" | "threw" | "disposed">, [], FromWorker>(
+  readonly #receive = dispatcher<Pick<WorkerReports, "called" | "clock" | "disposed">, [], FromWorker>(
     {
       called: report => this.#events.onCalled(report),
       clock: report => this.timers.onClock(report),
-      threw: report => this.#events.onThrew(report),
       disposed: ({ thrown }) => this.#disposed.resolve(thrown),
     },
     // The host ignores the reports that only matter for workers.

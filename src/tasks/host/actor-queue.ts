@@ -4,12 +4,20 @@ import { ignore } from "../../rpc/dispatch.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { type GatedStore, gateOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import type { Progress } from "../client/progress.ts";
 import { PendingResults } from "../client/signals.ts";
 import { errorIn, freeArguments, isPending, outcomeOf } from "../protocol/arguments.ts";
-import { cancelledCall, type Failure, rejectResults } from "../protocol/failure.ts";
-import { CONSTRUCTOR_CALL, type RefWords } from "../protocol/messages.ts";
+import {
+  cancelledCall,
+  type ErrorText,
+  errorTextOf,
+  type Failure,
+  failureOf,
+  rejectResults,
+} from "../protocol/failure.ts";
+import { CONSTRUCTOR_CALL, type MethodRun, type RefWords } from "../protocol/messages.ts";
 import { type MethodCall, resultsOf } from "../protocol/task-call.ts";
+import type { Scheduler } from "../scheduler/scheduler.ts";
+import type { CallCounter, CallOutcome, TaskHistory } from "../scheduler/task-history.ts";
 import type { ActorState, QueuedCall } from "../state-machine/actor.ts";
 
 /** A batch of this many calls is sent immediately, so that the actor can work while the caller submits more. */
@@ -21,6 +29,8 @@ export interface Call extends QueuedCall {
   wait: AbortController | undefined;
   /** Whether the actor has sent its result in place of storing it. */
   hasReplied: boolean;
+  /** Set once the history of this node or another has it. */
+  outcome: CallOutcome | undefined;
   /** Whether it was unfinished when its actor was stopped. */
   isAborted?: boolean;
 }
@@ -32,6 +42,8 @@ export function hasResult(store: GatedStore, { hasReplied, request }: Call): boo
 
 export interface QueueEvents {
   send(calls: readonly Call[]): void;
+  /** The actor's latest process, or 0. */
+  pid(): number;
   /** Called when a call has ended, unless it has an `onEnd` of its own. */
   onFinished(call: MethodCall, hasFailed: boolean): void;
   cancelTask(store: Store, result: ObjectRef): void;
@@ -41,7 +53,9 @@ export interface QueueEvents {
 export class ActorQueue {
   readonly state: ActorState<Call>;
   readonly #store: GatedStore;
+  readonly #history: TaskHistory;
   readonly #type: string;
+  #last: { method?: string; name: string } = { name: "" };
   readonly #events: QueueEvents;
   /** An index for cancelling many calls at once. Built on first use, and dropped when the actor is idle. */
   #byResult: Map<string, Call> | undefined;
@@ -53,8 +67,14 @@ export class ActorQueue {
   /** The number of changes since the last `flush`. */
   #changes = 0;
 
-  constructor(store: GatedStore, type: string, state: ActorState<Call>, events: QueueEvents) {
+  constructor(
+    { store, scheduler }: { store: GatedStore; scheduler: Scheduler },
+    type: string,
+    state: ActorState<Call>,
+    events: QueueEvents,
+  ) {
     this.#store = store;
+    this.#history = scheduler.history;
     this.#type = type;
     this.state = state;
     this.#events = events;
@@ -72,6 +92,7 @@ export class ActorQueue {
       request,
       wait: undefined,
       hasReplied: false,
+      outcome: undefined,
     };
     this.state.add(call);
     this.#byResult?.set(idText(request.result), call);
@@ -116,6 +137,11 @@ export class ActorQueue {
     )
       this.cancelSubtasks(call.number);
     call.isCancelled = true;
+    // The node that has sent the call counts it, because only that knows the reason.
+    if (call.request.onEnd !== undefined) call.outcome ??= "cancelled";
+    // The caller stores the error of a timeout before it cancels. The actor may never report the call.
+    const error = call.outcome === undefined && this.#storedError(call);
+    if (error) this.#count(call, error.isRequested ? "cancelled" : "failed", error);
     if (call.state !== "sent") this.drop(call);
   }
 
@@ -126,7 +152,8 @@ export class ActorQueue {
   fail(call: Call, failure: Failure): void {
     rejectResults(this.#store, resultsOf(call.request), failure);
     this.cancelSubtasks(call.number);
-    this.remove(call, "failed");
+    this.#count(call, failure.data.isRequested ? "cancelled" : "failed", this.#history.journal && errorTextOf(failure));
+    this.remove(call);
   }
 
   /** The call ends in a microtask, because replies may be read in the middle of a put. */
@@ -143,28 +170,57 @@ export class ActorQueue {
     for (const call of this.#replied.splice(0)) if (call.state === "sent") this.finish(call, time, false);
   };
 
-  finish(call: Call, time: number, hasFailed = this.#hasFailed(call)): void {
+  /** Without `hasFailed`, the stored result shows the outcome. */
+  finish(call: Call, time: number, hasFailed?: boolean, run?: MethodRun): void {
     this.state.finish(call, time);
     this.keepSubtasks(call.number);
-    this.remove(call, hasFailed || call.isCancelled ? "failed" : "done");
+    // A server's actor sends what a method has thrown. Any other error is its caller's timeout or cancellation.
+    const isUnknown =
+      hasFailed === undefined || (hasFailed && run?.[2] === undefined && this.#history.journal !== undefined);
+    const error = isUnknown && call.outcome === undefined ? this.#storedError(call) : run?.[2];
+    const isCancelled = error === undefined ? call.isCancelled : error.isRequested;
+    const isDone = error === undefined && !hasFailed;
+    this.#count(call, isDone ? "done" : isCancelled ? "cancelled" : "failed", error, run);
+    this.remove(call);
   }
 
-  #hasFailed({ request }: Call): boolean {
-    return attempt(() => gateOf(this.#store).tryNow(store => errorIn(store, request.result))) !== undefined;
+  #storedError({ request }: Call): ErrorText | undefined {
+    const error = attempt(() => gateOf(this.#store).tryNow(store => errorIn(store, request.result)));
+    return error === undefined ? undefined : errorTextOf(failureOf(error, { task: request.method, pid: 0 }));
   }
 
-  /** Counts the calls that are not removed yet. One whose result is stored is done, even before the actor reports it. */
-  get progress(): Progress {
-    const counts = { waiting: this.state.calls.size, running: 0, done: 0, failed: 0 };
+  #count(call: Call, outcome: CallOutcome, error: ErrorText | undefined, run?: MethodRun): void {
+    if (call.outcome !== undefined) return;
+    call.outcome = outcome;
+    const { method, result } = call.request;
+    const [task, pid] = [this.#nameOf(method), this.#events.pid()];
+    this.#history.countMethod({ task, outcome, pid, result, error, run: run && { start: run[0], duration: run[1] } });
+  }
+
+  // Consecutive calls usually have the same method, which saves building and hashing the name.
+  #nameOf(method: string): string {
+    if (this.#last.method !== method) this.#last = { method, name: `${this.#type}.${method}` };
+    return this.#last.name;
+  }
+
+  /**
+   * Adds the calls that the history does not have yet, apart from those on another node. Up to `concurrency` are running.
+   * One whose result is stored is finished, even before the actor reports it.
+   */
+  countUnfinished(add: CallCounter, concurrency: number): void {
+    let running = 0;
     for (const call of this.state.calls.values()) {
-      if (counts.running === this.state.concurrency) break;
-      if (call.state !== "sent") continue;
-      counts.waiting--;
-      const isDone = hasResult(this.#store, call);
-      counts[isDone ? "done" : "running"]++;
-      if (isDone && this.#hasFailed(call)) counts.failed++;
+      if (call.outcome !== undefined || (call.state === "sent" && this.state.target === "node")) continue;
+      const name = this.#nameOf(call.request.method);
+      if (call.state !== "sent" || running === concurrency) add(name, "waiting", 1);
+      else if (!hasResult(this.#store, call)) {
+        running++;
+        add(name, "running", 1);
+      } else {
+        const error = this.#storedError(call);
+        add(name, error === undefined ? "done" : error.isRequested ? "cancelled" : "failed", 1);
+      }
     }
-    return counts;
   }
 
   /** Forgets a call that goes on in another queue. */
@@ -184,16 +240,16 @@ export class ActorQueue {
     return true;
   }
 
-  /** A "returned" call has not started, and goes back to the node that has sent it. */
-  remove(call: Call, how: "done" | "failed" | "returned"): void {
+  /** A returned call has not started, and goes back to the node that has sent it. */
+  remove(call: Call, isReturned = false): void {
     const { args, onEnd, onReply } = call.request;
     this.detach(call);
     onReply?.();
     if (onEnd !== undefined) {
-      onEnd(how === "returned", how === "failed");
+      onEnd(isReturned, call.outcome === "failed");
     } else {
       freeArguments(this.#store, args);
-      this.#events.onFinished(call.request, how === "failed");
+      this.#events.onFinished(call.request, call.outcome === "failed");
     }
   }
 

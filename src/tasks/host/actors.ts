@@ -128,9 +128,13 @@ export class Actors {
     return [...this.#entries.values(), ...this.#ending.values()].map(({ host }) => host);
   }
 
+  get groups(): GroupHost[] {
+    return [...this.#groups.values()];
+  }
+
   /** Everything that has a queue of calls. */
   get targets(): (ActorHost | GroupHost)[] {
-    return [...this.hosts, ...this.#groups.values()];
+    return [...this.hosts, ...this.groups];
   }
 
   withId(id: string): ActorHost | undefined {
@@ -326,7 +330,7 @@ export class Actors {
   /** Sends the calls for `results` before this thread blocks until `deadline`. Returns false if one cannot be sent. */
   flushBlocking(store: Store, results: readonly ObjectRef[], deadline: number): boolean {
     const hosts = this.hosts;
-    const groups = [...this.#groups.values()];
+    const { groups } = this;
     for (const { queue } of groups) queue.flush();
     if (results.some(result => groups.some(({ queue }) => queue.find(result)))) return false;
     // Flush every queue, because a result may belong to a task that depends on an actor call.

@@ -1,6 +1,7 @@
 import { type WarningCode, warn } from "../../base/warnings.ts";
 import { coalesced } from "../../runtime/time/clock.ts";
 import { type ClientExecutable, isResubmittable, type JobOptions, type ToClient } from "../protocol/messages.ts";
+import { outcomeOfJob } from "../scheduler/task-history.ts";
 import { isAssigned, type Job } from "../state-machine/job.ts";
 import { RUNNING_REPORT_INTERVAL_MS } from "../timeouts.ts";
 
@@ -97,7 +98,7 @@ export class Clients {
   ended(job: Job): void {
     if (job.parent !== undefined) return;
     this.#entries.get(job.owner)?.client.onEnd?.(job);
-    this.countEnd(job.owner, job.state !== "done");
+    this.countEnd(job.owner, outcomeOfJob(job) === "failed");
   }
 
   /** Counts a task as "ended", or an actor call as "returned". */

@@ -18,6 +18,7 @@ import type { ActorAddress, ActorId, ClientRequests, FoundActor, Welcome } from 
 import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
 import { awaitedBy } from "../scheduler/explain.ts";
 import { Scheduler, type SchedulerOptions } from "../scheduler/scheduler.ts";
+import type { CallCounter, Totals } from "../scheduler/task-history.ts";
 import { isCancelled } from "../state-machine/cancel.ts";
 import { isAssigned, isOnWorker, type Job } from "../state-machine/job.ts";
 import { GroupHost } from "./actor-group.ts";
@@ -56,6 +57,14 @@ export interface HostOptions extends SchedulerOptions {
   readonly log?: ActorServices["log"];
 }
 
+export type CallCounts = Totals & { waiting: number; running: number };
+
+export function progressOf(calls: readonly CallCounts[]): Progress {
+  const sum = (state: Parameters<CallCounter>[1]) => calls.reduce((total, row) => total + row[state], 0);
+  const failed = sum("failed");
+  return { waiting: sum("waiting"), running: sum("running"), done: sum("done") + failed + sum("cancelled"), failed };
+}
+
 /** Runs its clients' tasks and actors in child processes. */
 export class TaskHost {
   readonly welcome: Welcome;
@@ -70,8 +79,6 @@ export class TaskHost {
     () => this.scheduler.jobs,
     () => this.#clientsOfCalls(),
   );
-  /** The number of finished actor calls. */
-  readonly #calls = { done: 0, failed: 0 };
   readonly #ownsResults: boolean;
   /** Refs to release at the end of this turn. */
   readonly #released: ObjectRef[] = [];
@@ -174,38 +181,31 @@ export class TaskHost {
   }
 
   get progress(): Progress {
-    const { jobs, count, history } = this.scheduler;
-    let running = 0;
-    // Jobs sent to another node are counted in that node's report.
-    let sent = 0;
-    for (const { state, node, call } of jobs.values()) {
-      if (call.actor !== undefined) continue;
-      if (isOnWorker(state)) running++;
-      else if (node !== undefined) sent++;
-    }
-    return { waiting: count - running - sent, running, done: history.doneCount, failed: history.failedCount };
+    return progressOf(this.countByName());
   }
 
-  /** Like `progress`, with the calls of this host's actors. */
-  get progressWithCalls(): Progress {
+  /** The calls of each task and method, with `moreWaiting`. In a cluster, each node counts those that it runs. */
+  countByName(moreWaiting: readonly Job[] = []): CallCounts[] {
     for (const host of this.actorRegistry.hosts) host.takeReplies();
-    const ofGroup = ({ queue }: GroupHost) => ({ waiting: queue.state.calls.size, running: 0, done: 0, failed: 0 });
-    const parts = this.actorRegistry.targets.map(one => (one instanceof GroupHost ? ofGroup(one) : one.queue.progress));
-    parts.push(this.progress);
-    const sum = (key: keyof Progress) => parts.reduce((total, part) => total + part[key], 0);
-    const { done, failed } = this.#calls;
-    return {
-      waiting: sum("waiting"),
-      running: sum("running"),
-      done: done + sum("done"),
-      failed: failed + sum("failed"),
+    const { jobs, history } = this.scheduler;
+    const rowOf = (totals: Totals): CallCounts => ({ ...totals, waiting: 0, running: 0 });
+    const rows = new Map(history.totals.values().map(totals => [totals, rowOf(totals)]));
+    const add: CallCounter = (task, state, count) => {
+      rows.getOrInsertComputed(history.totalsOf(task), rowOf)[state] += count;
     };
+    for (const { state, node, call, pack } of jobs.values()) {
+      if (call.actor === undefined && (isOnWorker(state) || node === undefined))
+        add(call.task, isOnWorker(state) ? "running" : "waiting", 1);
+      for (const [task, count] of pack?.countByTask() ?? []) add(task, "waiting", count);
+    }
+    for (const { call } of moreWaiting) add(call.task, "waiting", 1);
+    for (const target of this.actorRegistry.targets)
+      target.queue.countUnfinished(add, target instanceof GroupHost ? 0 : target.settings.concurrency);
+    return [...rows.values()];
   }
 
-  /** Counts a finished actor call. See `MethodCall.client`. */
+  /** Notifies a client of the end of an actor call. See `MethodCall.client`. */
   countCall(client: number | undefined, hasFailed: boolean): void {
-    this.#calls.done++;
-    if (hasFailed) this.#calls.failed++;
     if (client) this.clients.countEnd(client, hasFailed, "returned");
   }
 

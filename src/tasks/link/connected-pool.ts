@@ -395,11 +395,11 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     if (this.#closing.signal.aborted) return;
     const queued = [...this.#resubmissions.takeAll(store, hasCrashed), ...this.#unsentRequests.takeAll()];
     for (const request of queued) this.#unsentRequests.add(request);
-    // This can be negative, because a stopping server reports the tasks that it leaves to the client as failed.
+    // This can be negative, because a stopping server reports the tasks that it leaves to the client as cancelled.
     const lost = this.unfinishedCount - queued.filter(({ call }) => call !== undefined).length;
     this.#runningCount = 0;
     this.tasks.allow(0);
-    this.#countFinished(lost, lost);
+    this.#countFinished(lost, Math.max(0, lost));
     const lostCalls = this.#callCount - queued.filter(isActorCall).length;
     this.#countReturned(lostCalls, lostCalls);
     void reconnect(this.#settings.server, this.#closing.signal, {
@@ -440,7 +440,8 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     rejectRequest(request, kind, describe);
     const [args] = request.inputs;
     if (args !== undefined) freeArguments(storeOf(request), args);
-    if (request.call !== undefined) this.#countFinished(1, 1);
-    else if (isActorCall(request)) this.#countReturned(1, 1);
+    const failed = Number(kind !== "cancelled");
+    if (request.call !== undefined) this.#countFinished(1, failed);
+    else if (isActorCall(request)) this.#countReturned(1, failed);
   }
 }

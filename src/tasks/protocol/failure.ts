@@ -146,19 +146,22 @@ export interface ErrorText {
   readonly stack: string | null;
   /** See `Failure`. */
   readonly thrown?: string | undefined;
+  /** See `requestedErrors`. */
+  readonly isRequested?: true | undefined;
 }
 
 const MAX_ERROR_TEXT_LENGTH = 2048;
 /** A server retains 1,200 of these. */
 const MAX_ERROR_CHAIN_LENGTH = 32_768;
 
-export function errorTextOf({ data: { message, task, cause }, thrown }: Failure): ErrorText {
+export function errorTextOf({ data: { message, task, cause, isRequested }, thrown }: Failure): ErrorText {
   // The chain repeats the message.
   const maxLength = Error.isError(cause) ? MAX_ERROR_TEXT_LENGTH : MAX_ERROR_CHAIN_LENGTH;
   return {
     message: truncateMiddle(message.replaceAll(task, withoutFingerprints), maxLength),
     stack: Error.isError(cause) ? errorChainText(cause, MAX_ERROR_CHAIN_LENGTH) : null,
     thrown: thrown && truncateMiddle(thrown, MAX_ERROR_TEXT_LENGTH),
+    isRequested: isRequested || undefined,
   };
 }
 

@@ -109,6 +109,9 @@ export type PackedReports = readonly number[];
 
 export const REPORT_WORDS = 4;
 
+/** The start of an actor's call and its duration, as in `PackedReports`, and what it has thrown. */
+export type MethodRun = readonly [start: number, duration: number, error?: ErrorText];
+
 /** Workers report the size of a job's results if it is at least this. */
 export const MIN_REPORTED_BYTES = 1024;
 
@@ -167,8 +170,8 @@ export interface ActorMessage extends ActorSource {
   readonly relocation?: Relocation | undefined;
   /** The callers are on other nodes, and so learn of results only through `called`. */
   readonly reportsAtOnce: boolean;
-  /** The host has a journal, and so wants `threw`. */
-  readonly reportsErrors: boolean;
+  /** `OpenMessage.origin`, if the host has a journal and so wants `runs`. */
+  readonly origin: number | undefined;
 }
 
 /** How an actor runs. It travels with the actor's job. */
@@ -553,12 +556,14 @@ export interface WorkerReports {
   retry: { retry: number };
   /** Whether results are waiting for space in the store. */
   isFull: { isFull: boolean };
-  /** Calls that an actor has finished, and those of them that have `failed`. */
-  called: { called: readonly number[]; failed?: readonly number[] | undefined };
+  /** Calls that an actor has finished, and those of them that have `failed`. A server also gets their `runs`, by number. */
+  called: {
+    called: readonly number[];
+    failed?: readonly number[] | undefined;
+    runs?: Record<number, MethodRun> | undefined;
+  };
   /** The call with this number runs, with `leftMs` of its timeout. Without that, it has ended or waits for its reader. */
   clock: { clock: number; timeoutMs: number; leftMs?: number | undefined };
-  /** A method of a server's actor has thrown. */
-  threw: { threw: string; error: ErrorText; durationMs: number };
   /** An actor's dispose method has returned or thrown. */
   disposed: { disposed: true; thrown?: string | undefined };
   /** Whether a task is blocking the worker's thread while it waits for an object. */

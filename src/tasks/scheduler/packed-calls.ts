@@ -37,6 +37,8 @@ export class PackedCalls implements Pack {
   readonly #createdAt = now();
   /** What calls have in common: all but their refs and `onEnd`. */
   readonly #templates: TaskCall[] = [];
+  /** The number of rows of each template. */
+  readonly #counts: number[] = [];
   /** The `onEnd` of the rows that have one. */
   readonly #callbacks: TaskCall["onEnd"][] = [];
   #rows = new Int32Array(INITIAL_ROWS * ROW_WORDS);
@@ -69,6 +71,7 @@ export class PackedCalls implements Pack {
       return false;
     }
     if (onEnd !== undefined) this.#callbacks[this.size] = onEnd;
+    this.#counts[template] = (this.#counts[template] ?? 0) + 1;
     const at = this.size++ * ROW_WORDS;
     if (at === this.#rows.length) this.#grow();
     const rows = this.#rows;
@@ -85,6 +88,10 @@ export class PackedCalls implements Pack {
   has(result: ObjectRef): boolean {
     for (let row = 0; row < this.size; row++) if (isRefAt(this.#rows, row * ROW_WORDS + RESULT, result)) return true;
     return false;
+  }
+
+  countByTask(): [string, number][] {
+    return this.#templates.map(({ task }, i) => [task, this.#counts[i] ?? 0]);
   }
 
   peek(): Job[] {

@@ -310,11 +310,6 @@ export class Scheduler {
     this.submit(inlineCallOf(this.state, call, isNested, parent), owner, parent?.number);
   }
 
-  /** Returns a number that no job has. */
-  nextNumber(): number {
-    return ++this.#lastNumber;
-  }
-
   /** Like `add`, without its checks. With `isAway`, the cluster chooses a node for the job. */
   submit(call: TaskCall, owner: number, parent?: number, isAway = false): Job {
     const job = new Job(++this.#lastNumber, call, owner, parent, parent ? this.jobs.get(parent) : undefined);
@@ -596,6 +591,10 @@ export class Scheduler {
     else if (failure !== undefined && !isLeft) rejectResults(this.#store, results, failure);
     // A worker process aborts its tasks when it is stopped.
     if (cause === "closed") this.inline?.abort(job);
+    job.wasCancelled ||=
+      cause === "request" ||
+      cause === "closed" ||
+      (!cause && isCancelled({ state: from }) && job.cancelReason === "request");
     // Each node counts the tasks that it ran.
     if (job.call.actor === undefined && (cause !== undefined || !isAway(from))) this.history.count(job, failure);
     else this.history.journal?.forget(job);

@@ -1,4 +1,6 @@
 import { Ring } from "../../base/arrays/ring.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import { withoutFingerprints } from "../protocol/definitions.ts";
 import type { ErrorText, Failure } from "../protocol/failure.ts";
 import type { Printed } from "../protocol/messages.ts";
 import type { FinishedTask, TraceEvent } from "../protocol/trace.ts";
@@ -10,26 +12,66 @@ const MAX_TASKS = 10_000;
 const MAX_MEANS = 1000;
 const MEAN_RUNS = 32;
 
-/** Retains what a server shows about its recent tasks. */
+/** Clients choose the names of calls. Those beyond these limits are counted together. */
+const MAX_NAMES = 256;
+const MAX_NAME_LENGTH = 200;
+const OTHERS = "(other)";
+
+/** The typical duration of a task is the median of this many of its latest runs that have succeeded. */
+const MAX_DURATIONS = 101;
+
+/** A call that exceeds its timeout has failed. "cancelled" is for those that an application or an operator has stopped. */
+export type CallOutcome = "done" | "failed" | "cancelled";
+
+/** Adds unfinished calls to a sum, or ones whose outcome is not counted yet. */
+export type CallCounter = (task: string, state: "waiting" | "running" | CallOutcome, count: number) => void;
+
+/** The finished calls of a task or method. Only a server retains `durations`, which are in microseconds. */
+export type Totals = Record<CallOutcome, number> & { readonly name: string; readonly durations: Ring<number> };
+
+/** A call of an actor, or with no `result` its constructor. `run` is set if the actor has reported it. */
+export interface MethodEnd {
+  readonly task: string;
+  readonly outcome: CallOutcome;
+  readonly pid: number;
+  readonly result?: ObjectRef;
+  readonly run?: Pick<FinishedTask, "start" | "duration"> | undefined;
+  readonly error?: ErrorText | undefined;
+}
+
+/** The end of an actor's process that nobody has asked for. */
+export interface ActorDeath {
+  readonly id: string;
+  readonly type: string;
+  readonly name: string | undefined;
+  readonly pid: number;
+  readonly node: string | undefined;
+  readonly cause: string;
+  readonly willRestart: boolean;
+}
+
+/** Retains what a server shows about its recent calls. */
 export interface Journal {
   onPrinted(job: Job, pid: number, lines: Printed): void;
   /** A worker has reported a job's last attempt. */
   onRun(job: Job, run: FinishedTask, error: ErrorText | undefined): void;
   /** A job has ended on this node. `failure` is set if the scheduler ended it. */
   onEnd(job: Job, failure: Failure | undefined): void;
-  /** An actor's constructor or method has failed. */
-  onActorFailure(call: { id: number; task: string; pid: number; durationMs: number | null; error: ErrorText }): void;
+  onMethodEnd(call: MethodEnd): void;
+  onDeath(death: ActorDeath): void;
   /** A job has moved to another node. */
   forget(job: Job): void;
 }
 
-/** Counts finished tasks and keeps the most recent runs in a ring buffer. */
+export function outcomeOfJob({ state, wasCancelled }: Job): CallOutcome {
+  return state === "done" ? state : wasCancelled ? "cancelled" : "failed";
+}
+
+/** Counts the finished calls of each task and method, and keeps the most recent runs in a ring buffer. */
 export class TaskHistory {
   readonly #last = new Ring<FinishedTask>(MAX_TASKS);
   readonly #meanUs = new Map<string, { value: number }>();
-  /** The number of finished tasks, including failed ones. */
-  doneCount = 0;
-  failedCount = 0;
+  readonly totals = new Map<string, Totals>();
   /** Set by a server. */
   journal: Journal | undefined;
 
@@ -50,7 +92,9 @@ export class TaskHistory {
   }
 
   readonly record = (task: FinishedTask, job: Job, error?: ErrorText): void => {
-    this.#last.push(task);
+    this.#addRun(task);
+    // Its argument was cancelled.
+    if (error?.isRequested) job.wasCancelled = true;
     if (this.#meanUs.size > MAX_MEANS) this.#meanUs.clear();
     const mean = this.#meanUs.get(task.task) ?? this.#meanUs.getOrInsert(task.task, { value: task.duration });
     mean.value += (task.duration - mean.value) / MEAN_RUNS;
@@ -62,10 +106,37 @@ export class TaskHistory {
     return this.#meanUs.get(task)?.value ?? Infinity;
   }
 
+  #addRun(run: FinishedTask): void {
+    this.#last.push(run);
+    if (this.journal !== undefined && !run.hasFailed) this.totalsOf(run.task).durations.push(run.duration);
+  }
+
   /** Counts a job that has ended on this node. `failure` is set if the scheduler ended it. */
   count(job: Job, failure: Failure | undefined): void {
-    this.doneCount++;
-    if (job.state !== "done") this.failedCount++;
+    this.totalsOf(job.call.task)[outcomeOfJob(job)]++;
     this.journal?.onEnd(job, failure);
+  }
+
+  countMethod(call: MethodEnd): void {
+    const { task, outcome, pid, run } = call;
+    this.totalsOf(task)[outcome]++;
+    if (run !== undefined) this.#addRun({ task, pid, ...run, hasFailed: outcome !== "done" });
+    this.journal?.onMethodEnd(call);
+  }
+
+  totalsOf(task: string): Totals {
+    const { totals } = this;
+    const known = totals.get(task);
+    if (known !== undefined) return known;
+    const name = withoutFingerprints(task);
+    const isListed = totals.has(name) || (totals.size < MAX_NAMES && name.length <= MAX_NAME_LENGTH);
+    const create = (name: string) => ({
+      name,
+      done: 0,
+      failed: 0,
+      cancelled: 0,
+      durations: new Ring<number>(MAX_DURATIONS),
+    });
+    return totals.getOrInsertComputed(isListed ? name : OTHERS, create);
   }
 }

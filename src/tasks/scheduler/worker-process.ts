@@ -241,7 +241,6 @@ export class WorkerProcess implements Executor {
       stale: ({ stale }) => this.#onStale(stale),
       called: ignore,
       clock: ignore,
-      threw: ignore,
       disposed: ignore,
     },
     request => this.#host.onRequest(request, this),

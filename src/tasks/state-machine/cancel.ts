@@ -55,7 +55,7 @@ export function settleCancelled(state: State, job: Job): void {
   }
 }
 
-export function isCancelled({ state }: Job): boolean {
+export function isCancelled({ state }: Pick<Job, "state">): boolean {
   return state === "cancelling" || state === "killing" || state === "withdrawing";
 }
 

@@ -68,6 +68,8 @@ export interface Pack {
   /** Appends a job that was submitted at `time`, which the caller then drops. Returns false if it does not fit. */
   add(job: TaskJob, time: number): boolean;
   has(result: ObjectRef): boolean;
+  /** How many of the jobs each task has. A task may be listed several times. */
+  countByTask(): [task: string, count: number][];
   /** Returns copies of the jobs, for reading only. */
   peek(): TaskJob[];
   /** Returns the jobs in order. The pack must not be used again. */
@@ -105,6 +107,8 @@ class TaskJob {
   /** Set while the job is charged for named resources. */
   units: Units | undefined;
   cancelReason: CancelReason = "request";
+  /** For statistics: it has ended without a value because of a request, and not because of a fault or a timeout. */
+  wasCancelled = false;
   /** If the job ignores its cancellation, it is stopped by force, and so are its subtasks. */
   isEnforced = false;
   /** The ID of the worker that has the job, or 0. */

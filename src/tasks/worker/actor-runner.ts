@@ -17,7 +17,14 @@ import { Cancellation, contextOf, runInContext } from "../client/context.ts";
 import { isIterator } from "../client/returned.ts";
 import { freeArguments, isPending, resolveArguments } from "../protocol/arguments.ts";
 import { setRelocation, withoutFingerprints } from "../protocol/definitions.ts";
-import { cancelledCall, errorTextOf, type Failure, failureOf, rejectResults } from "../protocol/failure.ts";
+import {
+  cancelledCall,
+  type ErrorText,
+  errorTextOf,
+  type Failure,
+  failureOf,
+  rejectResults,
+} from "../protocol/failure.ts";
 import {
   type ActorCommands,
   type ActorMessage,
@@ -25,6 +32,7 @@ import {
   type Assignment,
   type CallMessage,
   CONSTRUCTOR_CALL,
+  type MethodRun,
   type RefWords,
 } from "../protocol/messages.ts";
 import { resultsOf } from "../protocol/task-call.ts";
@@ -79,6 +87,7 @@ export class ActorRunner {
   /** Calls finished since the last report. */
   readonly #done: number[] = [];
   #failed: number[] | undefined;
+  #runs: Record<number, MethodRun> | undefined;
   #timer: Timeout | undefined;
   /** The number of generators that wait for their readers. */
   #pausedCount = 0;
@@ -237,6 +246,8 @@ export class ActorRunner {
     };
     const task = `${this.#message.type}.${method}`;
     let clock: CallClock | undefined;
+    const start = this.#message.origin === undefined ? undefined : now();
+    let error: ErrorText | undefined;
     const call: RunnableCall = {
       task,
       args: list,
@@ -247,7 +258,7 @@ export class ActorRunner {
       mayRetry: false,
       retriesOnCrash: queued.isRetryable === true,
       assignment: this.#assignmentOf(job),
-      onFailure: this.#message.reportsErrors ? this.#errorReporter(task) : undefined,
+      onFailure: start === undefined ? undefined : (failure: Failure) => (error = errorTextOf(failure)),
       // A caller that gives up fails the result first. Its cancellation may still be on the way.
       mayStart: timeoutMs => {
         if (!pendingOf(this.#store).isPending(call.results[0]!)) return false;
@@ -281,8 +292,9 @@ export class ActorRunner {
     if (outcome !== "done" && isPending(this.#store, call.results[0]!))
       await this.#store.wait([call.results[0]!]).catch(ignore);
     this.#running.delete(job);
+    const isSlow = start !== undefined && this.#noteRun(job, start, error);
     // A group sends the next calls only when it hears of these.
-    const isUrgent = replies || (ticket !== undefined && this.#done.length + 1 >= this.#queue.length);
+    const isUrgent = replies || isSlow || (ticket !== undefined && this.#done.length + 1 >= this.#queue.length);
     if (!isReported) this.#report(job, outcome !== "done", isUrgent);
     this.#next();
     if (this.isIdle) this.#link.onIdle();
@@ -316,9 +328,16 @@ export class ActorRunner {
       .catch(() => true);
   }
 
-  #errorReporter(task: string): (failure: Failure) => void {
-    const start = now();
-    return failure => this.#link.send({ threw: task, error: errorTextOf(failure), durationMs: now() - start });
+  // Returns whether the report should not wait, because the next call may block the thread for as long.
+  #noteRun(job: number, start: number, error: ErrorText | undefined): boolean {
+    const ms = now() - start;
+    const times = [
+      Math.round((start + performance.timeOrigin - this.#message.origin!) * 1000),
+      Math.round(ms * 1000),
+    ] as const;
+    this.#runs ??= {};
+    this.#runs[job] = error === undefined ? times : [...times, error];
+    return ms > ACTOR_REPORT_DELAY_MS || error !== undefined;
   }
 
   // Batches the reports of finished calls. The delay is harmless for callers that wait in the store.
@@ -331,7 +350,7 @@ export class ActorRunner {
   #flush(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
-    this.#link.send({ called: this.#done.splice(0), failed: this.#failed });
-    this.#failed = undefined;
+    this.#link.send({ called: this.#done.splice(0), failed: this.#failed, runs: this.#runs });
+    this.#failed = this.#runs = undefined;
   }
 }

@@ -28,6 +28,22 @@ export interface TaskReport {
   running: number;
   done: number;
   failed: number;
+  cancelled: number;
+  calls: (Record<"waiting" | "running" | "succeeded" | "failed" | "cancelled", number> & {
+    task: string;
+    medianMs: number | null;
+  })[];
+  groups: { type: string; actors: string[]; waiting: number; running: number }[];
+  deaths: {
+    type: string;
+    name?: string;
+    pid: number;
+    node?: string;
+    cause: string;
+    willRestart: boolean;
+    atMs: number;
+  }[];
+  deathCount: number;
   workers: { pid: number; tasks: number; finished: number; rss: number }[];
   tasks: { task: string; state: string; pid: number; node?: string; waitsFor?: string }[];
   node?: string;

@@ -39,7 +39,7 @@ export function recentTasks(context: ViewContext, ...actions: HTMLElement[]): HT
   let isPaused = false;
   let rowCount = FIRST_ROWS;
   const picture = el("div", { class: "picture" });
-  const list = table("Recent tasks", ["Task", "State", "Ended", "Duration", "Process", "Note"], [], "recent");
+  const list = table("Recent calls", ["Task or method", "State", "Ended", "Duration", "Process", "Note"], [], "recent");
   const count = el("span", { class: "caption" });
 
   const drawTimeline = () => {
@@ -53,7 +53,7 @@ export function recentTasks(context: ViewContext, ...actions: HTMLElement[]): HT
     const rows = matching.slice(0, rowCount).map(task => cellsOf(context, task));
     setRows(list, rows);
     more.hidden = rows.length === matching.length;
-    count.textContent = rows.length === 0 ? "No such tasks." : `${rows.length} of ${countText(matching.length)}`;
+    count.textContent = rows.length === 0 ? "No such calls." : `${rows.length} of ${countText(matching.length)}`;
   };
   const onFilter = () => {
     // Keep the filter in the URL, so that it still applies after a visit to a task.
@@ -90,12 +90,11 @@ export function recentTasks(context: ViewContext, ...actions: HTMLElement[]): HT
     "div",
     {},
     el("h2", {}, "Timeline"),
-    caption("Up to 1,000 tasks by worker, ending with the latest. Click a bar for details."),
+    caption("Up to 1,000 finished calls by process, ending with the latest. Click a bar for details."),
     fields(labelled("Span", span), pause, ...actions),
     status,
     picture,
-    el("h2", {}, "Recent tasks"),
-    caption("The calls of actors are listed if they fail or time out."),
+    el("h2", {}, "Recent calls"),
     fields(labelled("State", kind), labelled("Name contains", search)),
     list,
     fields(more, count),

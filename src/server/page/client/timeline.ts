@@ -43,7 +43,7 @@ function svg(tag: string, attributes: Record<string, string | number>, ...childr
   return element;
 }
 
-/** Draws one track per worker and one bar per task. `tasks` are ordered newest first. */
+/** Draws one track per process and one bar per call. `tasks` are ordered newest first. */
 export function timeline(tasks: readonly RecentTask[], { spanMs, spanText, width, onSelect }: TimelineOptions): Node[] {
   // A task whose worker died has no duration, and becomes a mark at its end.
   const all = tasks.flatMap(task =>
@@ -51,7 +51,7 @@ export function timeline(tasks: readonly RecentTask[], { spanMs, spanText, width
       ? []
       : [{ task, start: task.endMs - (task.durationMs ?? 0), end: task.endMs }],
   );
-  if (all.length === 0) return [el("p", {}, "No task has finished yet.")];
+  if (all.length === 0) return [el("p", {}, "No call has finished yet.")];
   const to = Math.max(...all.map(({ end }) => end));
   const visible = all.filter(({ end }) => end > to - spanMs);
   const tracks = [...Map.groupBy(visible, ({ task }) => task.pid)].slice(0, MAX_TRACKS).sort(([a], [b]) => a - b);
@@ -67,7 +67,7 @@ export function timeline(tasks: readonly RecentTask[], { spanMs, spanText, width
     const rows = stack(track);
     for (const [row, stacked] of rows.entries()) {
       for (const { task, start, end } of stacked) {
-        const color = task.state === "done" ? (colors.get(task.task) ?? "faint") : "failed";
+        const color = task.state === "done" ? (colors.get(task.task) ?? "faint") : task.state;
         const bar = barOf(task, color, xOf(start), xOf(end), top + TRACK_GAP / 2 + row * ROW_HEIGHT);
         bar.addEventListener("click", () => onSelect(task));
         shapes.push(bar);
@@ -76,7 +76,7 @@ export function timeline(tasks: readonly RecentTask[], { spanMs, spanText, width
     top += rows.length * ROW_HEIGHT + TRACK_GAP;
     shapes.push(svg("line", { x1: 0, x2: width, y1: top, y2: top }));
   }
-  const label = `The ${spanText}: ${plural(bars.length, "task")} in ${plural(tracks.length, "worker")}`;
+  const label = `The ${spanText}: ${plural(bars.length, "call")} in ${plural(tracks.length, "process", "processes")}`;
   const size = { width, height: top + AXIS_HEIGHT };
   return [
     legendOf(bars, colors),
@@ -149,8 +149,9 @@ function colorsOf(bars: readonly Bar[]): Map<string, string> {
 
 function legendOf(bars: readonly Bar[], colors: ReadonlyMap<string, string>): HTMLElement {
   const entries = [...colors];
-  if (bars.some(({ task }) => task.state === "done" && !colors.has(task.task))) entries.push(["other tasks", "faint"]);
-  if (bars.some(({ task }) => task.state !== "done")) entries.push(["failed or cancelled", "failed"]);
+  if (bars.some(({ task }) => task.state === "done" && !colors.has(task.task))) entries.push(["others", "faint"]);
+  for (const state of ["failed", "cancelled"])
+    if (bars.some(({ task }) => task.state === state)) entries.push([state, state]);
   const items = entries.map(([name, color]) =>
     el("div", {}, el("span", {}, el("i", { class: `swatch ${color}` }), name)),
   );
