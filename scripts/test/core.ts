@@ -1,5 +1,6 @@
 /** Builds and runs the C tests. */
-import { basename } from "node:path";
+import { readFileSync } from "node:fs";
+import { basename, join } from "node:path";
 import { buildCore } from "../build/setup.ts";
 import { excerpt, run } from "../command.ts";
 import { type Preset, root } from "../paths.ts";
@@ -19,6 +20,12 @@ const GROUP_CORES = Math.ceil(ALL_CORES / 2);
 /** Lists the C tests, one per C file in spec/csrc. */
 export function coreTests(): string[] {
   return [...new Bun.Glob("spec/csrc/**/*.c").scanSync(root)].sort();
+}
+
+/** The C tests that start threads, or use the core's threads for I/O and transfers. */
+export function threadedCoreTests(): string[] {
+  const startsThreads = /pthread_create|io_thread|"node\.h"/;
+  return coreTests().filter(file => startsThreads.test(readFileSync(join(root, file), "utf8")));
 }
 
 /** A C test's build target, which is also the name of its executable. */

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildNodeBundle } from "../node/bundle.ts";
 import { FIRST_NODE, installNode, NEWEST_NODE } from "../node/install.ts";
+import { RELEASE_ONLY } from "../node/release-only.ts";
 import { nodeSpecs, runSpecsOnNode } from "../node/specs.ts";
 import { root } from "../paths.ts";
 import { inProcessSteps } from "../platforms/in-process.ts";
@@ -43,6 +44,12 @@ export const RELEASE_STAGES: readonly Stage[] = [
     run: inProcessSteps,
   },
   {
+    name: "rest-on-node",
+    about: `the library's specs that CI runs only on Bun, on Node.js ${NEWEST_NODE}`,
+    programs: ["redis-server"],
+    run: report => report.step("rest-on-node", () => runSpecsOnNode(NEWEST_NODE, RELEASE_ONLY)),
+  },
+  {
     name: "other-node",
     about: `the library's specs on Node.js ${FIRST_NODE}, and the views and the command line on ${NEWEST_NODE}`,
     programs: [...FEATURE_PROGRAMS, "zig"],
@@ -62,8 +69,15 @@ export const RELEASE_STAGES: readonly Stage[] = [
         report.step("long: C tests", () =>
           runCoreGroups("release", ["main_tests", "core_tests", "soak_tests"], { PLASMID_SOAK_SECONDS: "30" }),
         ),
+        report.step("long: stepper", () => runCoreGroups("release", ["stepper_tests"])),
         report.step("long: specs", () => runSpecs(specsWithSizes(), { env: long, slowness: SLOW_FILES })),
       ]),
+  },
+  {
+    name: "tsan",
+    about: "all C tests with TSan",
+    programs: [],
+    run: report => report.step("tsan", () => runAllCoreTests("tsan")),
   },
   {
     name: "debug",

@@ -1,13 +1,14 @@
 /**
- * The stages of `verify:full`, which with `verify` make up CI: every test runs at least once, and the library's specs also
- * on Node.js. The stages are independent, and run concurrently as CPU slots allow.
+ * The stages of `verify:full`, which with `verify` make up CI: every test runs at least once, and those that depend on the
+ * runtime also on Node.js. The stages are independent, and run concurrently as CPU slots allow.
  */
 import { run } from "../command.ts";
 import { FIRST_NODE, NEWEST_NODE } from "../node/install.ts";
+import { RELEASE_ONLY } from "../node/release-only.ts";
 import { nodeSpecs, runSpecsOnNode } from "../node/specs.ts";
 import type { Preset } from "../paths.ts";
 import { FEATURE_PROGRAMS, MAIN_PROGRAMS, type Program } from "../tools/programs.ts";
-import { runCoreGroups } from "./core.ts";
+import { runCoreFiles, runCoreGroups, threadedCoreTests } from "./core.ts";
 import { quick } from "./environment.ts";
 import { MAIN_NODE_SPECS } from "./main-specs.ts";
 import { done, type Outcome, type Report } from "./report.ts";
@@ -20,7 +21,10 @@ export interface Stage {
   name: string;
   about: string;
   programs: readonly Program[];
-  /** CMake targets for the set-up. If the stage built them itself, its jobs would queue behind those of all others. */
+  /**
+   * CMake targets for the set-up, which builds them while programs are being installed. If the stage built them itself,
+   * its jobs would queue behind those of all others.
+   */
   targets?: readonly string[];
   /** A step's name is that of its stage, or starts with it and a colon. */
   run: (report: Report) => Promise<unknown>;
@@ -56,18 +60,20 @@ export const STAGES: readonly Stage[] = [
   { name: "lint", about: "the linters and type checkers", programs: ["luacheck"], run: lintSteps },
   {
     name: "stepper",
-    about: "kills a process after every instruction of every operation",
+    about: "kills a process after each step of every operation, with a sample of the steps that repeat",
     programs: [],
-    run: report => report.step("stepper", () => runCoreGroups("release", ["stepper_tests"])),
+    targets: ["stepper_tests"],
+    run: report => report.step("stepper", () => runCoreGroups("release", ["stepper_tests"], quick)),
   },
   {
     name: "core",
-    about: "the C tests that verify leaves out, and all of them with sanitizers",
+    about: "the C tests that verify leaves out, all of them with ASan, and those with threads with TSan",
     programs: [],
+    targets: ["core_tests"],
     run: report =>
       Promise.all([
         report.step("core: ASan and UBSan", () => runAllCoreTests("asan")),
-        report.step("core: TSan", () => runAllCoreTests("tsan")),
+        report.step("core: TSan", () => runCoreFiles("tsan", threadedCoreTests())),
         report.step("core: release build", () => runCoreGroups("release", ["core_tests"], quick)),
       ]),
   },
@@ -115,10 +121,10 @@ export const STAGES: readonly Stage[] = [
   specStage("features", "every spec that is neither in verify nor in another stage", [...FEATURE_PROGRAMS, "zig"]),
   {
     name: "node",
-    about: `the library's specs on Node.js ${NEWEST_NODE}`,
+    about: `the library's specs that depend on the runtime, on Node.js ${NEWEST_NODE}`,
     programs: ["redis-server"],
     run: report => {
-      const specs = nodeSpecs().filter(spec => !MAIN_NODE_SPECS.includes(spec));
+      const specs = nodeSpecs().filter(spec => !MAIN_NODE_SPECS.includes(spec) && !RELEASE_ONLY.includes(spec));
       return report.step("node", () => runSpecsOnNode(NEWEST_NODE, specs));
     },
   },

@@ -11,7 +11,7 @@ const USAGE = `bun run verify:full [--install] [stage…]
 With --install, missing programs are installed, which needs root and apt-get. Otherwise their tests are skipped.`;
 
 const listOf = (stages: readonly Stage[]): string =>
-  stages.map(({ name, about }) => `  ${name.padEnd(12)}${about}`).join("\n");
+  stages.map(({ name, about }) => `  ${name.padEnd(14)}${about}`).join("\n");
 const LIST = `${listOf(STAGES)}\n\nThe stages of verify:release run only if they are named:\n${listOf(RELEASE_STAGES)}`;
 
 const allStages = [...STAGES, ...RELEASE_STAGES];

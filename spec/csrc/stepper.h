@@ -296,10 +296,9 @@ static inline bool is_examined(uint32_t point) {
 	return point < 40 || point % 17 == 0 || getenv("PLASMID_TEST_QUICK") == NULL;
 }
 
-/* Whether to run this operation. A quick run skips it if `repeats` is set, meaning that other operations cover most of
- * its steps. */
-static inline bool is_stepped(const char *what, bool repeats, int count, char **arguments) {
-	return count < 2 ? !repeats || getenv("PLASMID_TEST_QUICK") == NULL : strcmp(arguments[1], what) == 0;
+/* Whether to run this operation. An argument selects one. */
+static inline bool is_stepped(const char *what, int count, char **arguments) {
+	return count < 2 || strcmp(arguments[1], what) == 0;
 }
 
 /* Some containers forbid ptrace. */

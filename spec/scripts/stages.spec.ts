@@ -1,8 +1,11 @@
 import { afterAll, describe, expect, spyOn, test } from "bun:test";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { run } from "../../scripts/command.ts";
+import { RELEASE_ONLY } from "../../scripts/node/release-only.ts";
+import { nodeSpecs } from "../../scripts/node/specs.ts";
 import { root } from "../../scripts/paths.ts";
+import { threadedCoreTests } from "../../scripts/test/core.ts";
 import { RELEASE_STAGES } from "../../scripts/test/release-stages.ts";
 import { Report } from "../../scripts/test/report.ts";
 import { hashOfCheckout, type ResumableRun, runRemaining } from "../../scripts/test/resume.ts";
@@ -22,6 +25,19 @@ test("CI has the linters, the sanitizers, the stepper, the counts, Node.js and t
   expect([...new Set(names.map(name => name.split(": ")[0]))]).toEqual(STAGES.map(({ name }) => name));
   const commands = readFileSync(join(root, ".ci/run"), "utf8").match(/(npm test|run verify).*/g);
   expect(commands).toEqual(["npm test -- --install </dev/null", "run verify:full --install </dev/null"]);
+});
+
+test("the specs that only the release tier runs on Node.js exist, and none is of the codec or of processes", () => {
+  const onNode = nodeSpecs();
+  expect(RELEASE_ONLY.filter(spec => !onNode.includes(spec))).toEqual([]);
+  const ofRuntime = /^spec\/(codec|capture|store\/(read|refs|wait)|tasks\/(process|worker))\//;
+  expect(RELEASE_ONLY.filter(spec => ofRuntime.test(spec))).toEqual([]);
+});
+
+test("CI runs the C tests that rely on the thread sanitizer with it", () => {
+  const names = threadedCoreTests().map(file => basename(file, ".c"));
+  expect(names).toEqual(expect.arrayContaining(["threads_share_one_store", "all_calls_at_once_are_ordered"]));
+  expect(names).not.toContain("heap_edges_hold");
 });
 
 test("CONTRIBUTING lists every stage once", () => {

@@ -1413,7 +1413,6 @@ typedef struct operation {
 	bool promises;             /* the survivor retains promised objects */
 	bool sums;                 /* the store has checksums */
 	bool moves_pins;           /* the pins of the object that it removes change first; `look` must check them */
-	bool repeats;              /* see is_stepped */
 	void (*look)(void);        /* additional checks after the death */
 } operation;
 
@@ -1494,12 +1493,12 @@ static const operation OPERATIONS[] = {
 		{.what = "lease", .prepare = begin_cached, .act = do_lease},
 		{.what = "release", .prepare = begin_leased, .act = do_release},
 		{.what = "privatize", .prepare = begin_viewed, .act = do_privatize},
-		{.what = "privatize, told of", .prepare = begin_viewed, .act = do_privatize, .told = true, .repeats = true},
+		{.what = "privatize, told of", .prepare = begin_viewed, .act = do_privatize, .told = true},
 		{.what = "trim", .prepare = begin_full, .act = do_trim},
 		{.what = "trim, makes a hole", .prepare = begin_gap, .act = do_trim},
-		{.what = "sweep, marks", .prepare = begin_gap, .act = do_housekeeping, .repeats = true},
+		{.what = "sweep, marks", .prepare = begin_gap, .act = do_housekeeping},
 		{.what = "sweep, shrinks the tables", .prepare = begin_spare_rows, .act = do_shrink_tables, .max_objects = 4096},
-		{.what = "sweep, returns", .prepare = begin_idle, .act = do_housekeeping, .repeats = true},
+		{.what = "sweep, returns", .prepare = begin_idle, .act = do_housekeeping},
 		{.what = "create, fills a hole", .prepare = begin_hole, .act = do_fill_hole},
 		{.what = "drop, replaced", .prepare = begin_replaced, .act = do_forget, .told = true},
 		{.what = "drop, transient", .prepare = begin_transient, .act = do_forget},
@@ -1528,12 +1527,12 @@ static const operation OPERATIONS[] = {
 		{.what = "create, evicts, told", .prepare = begin_full, .act = do_evict_many, .told = true},
 		{.what = "free, told of", .prepare = begin_container, .act = do_free, .told = true},
 		{.what = "reap, told of", .prepare = begin, .act = do_reap, .dead = die_holding, .told = true},
-		{.what = "recover, told", .act = do_open, .dead = die_putting, .changes = 40, .told = true, .repeats = true},
+		{.what = "recover, told", .act = do_open, .dead = die_putting, .changes = 40, .told = true},
 		{.what = "subscribe", .prepare = begin_preallocated, .act = do_subscribe, .max_objects = 8192},
 		{.what = "unsubscribe", .prepare = begin_subscribed, .act = do_unsubscribe},
 		{.what = "part, subscribed", .prepare = begin_subscribed, .act = do_close},
 		{.what = "reap", .prepare = begin, .act = do_reap, .dead = die_holding},
-		{.what = "recover, early", .act = do_open, .dead = die_putting, .changes = 2, .repeats = true},
+		{.what = "recover, early", .act = do_open, .dead = die_putting, .changes = 2},
 		{.what = "recover, half-way", .act = do_open, .dead = die_putting, .changes = 40},
 		{.what = "recover, freeing", .act = do_open, .dead = die_freeing, .changes = 6},
 		{.what = "lane, put", .prepare = begin_lane, .act = do_lane_put, LANE},
@@ -1547,12 +1546,7 @@ static const operation OPERATIONS[] = {
      .look = look_for_own_pinned},
 		{.what = "lane, update, ends pin", .prepare = begin_lane_pinned, .act = do_lane_update_unpinned, LANE},
 		{.what = "lane, replace", .prepare = begin_lane, .act = do_lane_replace, LANE},
-		{.what = "lane, replace, summed",
-     .prepare = begin_lane,
-     .act = do_lane_replace,
-     LANE,
-     .sums = true,
-     .repeats = true},
+		{.what = "lane, replace, summed", .prepare = begin_lane, .act = do_lane_replace, LANE, .sums = true},
 		{.what = "lane, replace, defers", .prepare = begin_lane, .act = do_lane_replace_other, LANE},
 		{.what = "lane, replace, drains", .prepare = begin_lane_garbage, .act = do_lane_replace, LANE},
 		{.what = "lane, free", .prepare = begin_lane, .act = do_lane_free, .max_objects = 8192, .mib = 4},
@@ -1561,7 +1555,7 @@ static const operation OPERATIONS[] = {
 		{.what = "lane, drop, freed", .prepare = begin_lane_freed, .act = do_lane_forget, LANE},
 		{.what = "lane, dispose", .prepare = begin_lane_freed, .act = do_lane_dispose, LANE},
 		{.what = "lane, settle", .prepare = begin_lane_unsettled, .act = do_lane_return, LANE},
-		{.what = "recover, a lane", .act = do_open, .dead = die_in_lane, .changes = 16, LANE, .repeats = true},
+		{.what = "recover, a lane", .act = do_open, .dead = die_in_lane, .changes = 16, LANE},
 		{.what = "structure, a new one", .prepare = begin, .act = do_open_structure},
 		{.what = "contain", .prepare = begin_structure, .act = do_contain},
 		{.what = "contain, another", .prepare = begin_contained, .act = do_contain},
@@ -1989,7 +1983,7 @@ int main(int count, char **arguments) {
 	if (count < 2 || strcmp(arguments[1], "open, a new one") == 0)
 		deaths += step_through_making();
 	for (size_t i = 0; i < sizeof OPERATIONS / sizeof OPERATIONS[0]; i++)
-		if (is_stepped(OPERATIONS[i].what, OPERATIONS[i].repeats, count, arguments))
+		if (is_stepped(OPERATIONS[i].what, count, arguments))
 			deaths += step_and_kill(&OPERATIONS[i], &kills);
 	printf("%u deaths, %u of them real\n", deaths + kills, kills);
 	return 0;

@@ -257,32 +257,31 @@ typedef struct operation {
 	bool unsure;    /* object 5 may or may not exist */
 	bool sums;      /* the store has checksums */
 	bool overflows; /* the store does not spill */
-	bool repeats;   /* see is_stepped */
 	uint32_t
 			changes; /* if not 0, the process dies after this many changes under the lock, and the test steps through the recovery */
 } operation;
 
 static const operation OPERATIONS[] = {
-		{.what = "spill", .prepare = initialize, .act = do_spill, .repeats = true},
+		{.what = "spill", .prepare = initialize, .act = do_spill},
 		{.what = "spill, over a dead file", .prepare = begin_dead_file, .act = do_spill},
-		{.what = "spill, from a full heap", .prepare = begin_full, .act = do_spill, .repeats = true},
+		{.what = "spill, from a full heap", .prepare = begin_full, .act = do_spill},
 		{.what = "spill, of what disk has", .prepare = begin_copied, .act = do_spill},
 		{.what = "restore", .prepare = begin_spilled, .act = do_restore},
 		{.what = "spill, summed", .prepare = initialize, .act = do_spill, .sums = true},
 		{.what = "restore, summed", .prepare = begin_spilled, .act = do_restore, .sums = true},
 		{.what = "free what is spilled", .prepare = begin_spilled, .act = do_free, .unsure = true},
 		{.what = "rewrite", .prepare = begin_mostly_dead, .act = do_compact},
-		{.what = "rewrite, two files", .prepare = begin_two_files, .act = do_compact, .repeats = true},
+		{.what = "rewrite, two files", .prepare = begin_two_files, .act = do_compact},
 		{.what = "lease, private", .prepare = begin_spilled, .act = do_lease_private},
 		{.what = "create, on disk", .prepare = begin_small, .act = do_create, .unsure = true},
 		{.what = "seal, on disk", .prepare = begin_draft, .act = do_seal, .unsure = true},
-		{.what = "put, on disk", .prepare = begin_values, .act = do_put, .unsure = true, .repeats = true},
+		{.what = "put, on disk", .prepare = begin_values, .act = do_put, .unsure = true},
 		{.what = "lease, from disk", .prepare = begin_large, .act = do_lease},
 		{.what = "free, from disk", .prepare = begin_large, .act = do_free, .unsure = true},
 		{.what = "overflow, moved", .prepare = begin_overflow, .act = do_move, .overflows = true},
-		{.what = "overflow, replaced", .prepare = begin_hidden, .act = do_move, .overflows = true, .repeats = true},
-		{.what = "overflow, exit", .prepare = begin_held, .act = do_exit, .overflows = true, .repeats = true},
-		{.what = "recover, spilling", .prepare = initialize, .act = do_spill, .changes = 60, .repeats = true},
+		{.what = "overflow, replaced", .prepare = begin_hidden, .act = do_move, .overflows = true},
+		{.what = "overflow, exit", .prepare = begin_held, .act = do_exit, .overflows = true},
+		{.what = "recover, spilling", .prepare = initialize, .act = do_spill, .changes = 60},
 		{.what = "recover, restoring", .prepare = begin_spilled, .act = do_restore, .changes = 20},
 };
 
@@ -498,7 +497,7 @@ int main(int count, char **arguments) {
 	shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	CHECK(shared != MAP_FAILED);
 	for (size_t i = 0; i < sizeof OPERATIONS / sizeof OPERATIONS[0]; i++)
-		if (is_stepped(OPERATIONS[i].what, OPERATIONS[i].repeats, count, arguments))
+		if (is_stepped(OPERATIONS[i].what, count, arguments))
 			deaths += step_through(&OPERATIONS[i]);
 	printf("%u deaths\n", deaths);
 	return 0;

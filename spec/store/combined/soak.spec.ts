@@ -1,9 +1,10 @@
 import { test } from "bun:test";
+import { scaled } from "../../support/long.ts";
 import { cleanUpAfterEach } from "../fresh.ts";
 import { runModel } from "./run.ts";
 
 /** The seconds for which new runs start. `verify:soak` sets it. */
-const SECONDS = Number(process.env.PLASMID_MODEL_SOAK_SECONDS ?? 40);
+const SECONDS = Number(process.env.PLASMID_MODEL_SOAK_SECONDS ?? scaled(15, 40));
 
 cleanUpAfterEach();
 

@@ -47,7 +47,7 @@ afterAll(() => {
   stores[Symbol.dispose]();
 });
 
-const MAX_OBJECTS = 4096;
+const MAX_OBJECTS = scaled(1024, 4096);
 const GPU = { resources: { gpu: 1 } };
 
 const newFile = () => join(files.path, crypto.randomUUID());
