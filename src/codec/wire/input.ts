@@ -2,12 +2,11 @@ import { MAX_ARRAY_LENGTH } from "../../runtime/values/object-size.ts";
 import * as c from "./constants.ts";
 import { lastWord, mix } from "./encoded-keys.ts";
 import { DecodeError } from "./errors.ts";
-import { latin1Slice, readText, textProblem } from "./text.ts";
+import { latin1Slice, readText, SMALL_WINDOW_BYTES, textProblem } from "./text.ts";
 
 /** Short strings are sliced from one decoded run of this many bytes, the window. Each slice keeps it in memory. */
 const WINDOW_BYTES = 1024;
-/** A window of this size costs hardly more than one string. It follows a window with fewer than `DENSE_WINDOW_USES`. */
-const SMALL_WINDOW_BYTES = 240;
+/** The first window of a message is small, and so is one that follows a window with fewer uses than this. */
 const DENSE_WINDOW_USES = 4;
 const WINDOWED_BYTES = 128;
 /** Strings up to this size are looked up in a cache, unless it is faster to slice them. */
@@ -19,9 +18,9 @@ const shortWords = new Int32Array(5 << SHORT_SLOT_BITS);
 /** Most strings that miss the cache never repeat, so only one in this many is added. A prime, so that all get a turn. */
 const SAMPLED_MISS = 17;
 const NOT_ASCII = 0x80808080 | 0;
-/** If fewer strings than this are sliced from a window, the next `UNWINDOWED_STRINGS` get none. */
-const MIN_WINDOW_USES = 2;
-const UNWINDOWED_STRINGS = 16;
+/** The letters "id", and the bits that make two letters lower case. */
+const ID = 0x6964;
+const LOWER_CASE = 0x2020;
 
 /** Copying an array of up to this size behind an existing DataView is cheaper than creating one for it. */
 const COPIED_BYTES = 1 << 14;
@@ -69,7 +68,6 @@ export abstract class Input {
   private windowEnd = 0;
   /** Number of strings sliced from the current window. */
   private windowUses = 0;
-  private unwindowed = 0;
   private unsampled = 0;
   /** Whether the last message was in the same array. */
   private isReused = false;
@@ -89,10 +87,7 @@ export abstract class Input {
     this.end = end;
     this.elementsLeft = end - start;
     this.windowStart = end;
-    // A short message has only one window, so recent messages decide whether creating it pays off.
-    if (end - start < WINDOW_BYTES) return;
-    this.windowUses = DENSE_WINDOW_USES;
-    this.unwindowed = 0;
+    this.windowUses = 0;
   }
 
   /** Releases the reference to the message's memory. */
@@ -317,7 +312,10 @@ export abstract class Input {
   }
 
   private readAscii(p: number, end: number): string {
-    if (!this.isInWindow(p, end) && !this.openWindow(p)) return latin1Slice.call(this.bytes, p, end);
+    if (!this.isInWindow(p, end)) this.openWindow(p);
+    // Programs often keep only the id of a record. Small windows for all strings would slow decoding by up to 30%.
+    if (this.windowEnd - this.windowStart > SMALL_WINDOW_BYTES && this.followsIdKey(p, end - p))
+      return latin1Slice.call(this.bytes, p, end);
     this.windowUses++;
     return this.window.substring(p - this.windowStart, end - this.windowStart);
   }
@@ -330,22 +328,20 @@ export abstract class Input {
     return readText(this.bytes, p, end) ?? this.fail(textProblem(end - p), p);
   }
 
-  /**
-   * Starts a window at `p`. Slicing a string from it is five times faster than decoding it. Returns false if windows
-   * are not paying off.
-   */
-  private openWindow(p: number): boolean {
-    if (this.windowUses < MIN_WINDOW_USES) {
-      if (++this.unwindowed <= UNWINDOWED_STRINGS) return false;
-      this.unwindowed = 0;
-    }
-    const size = this.windowUses < DENSE_WINDOW_USES ? SMALL_WINDOW_BYTES : WINDOW_BYTES;
-    this.windowUses = 0;
-    this.windowStart = p;
+  /** Whether the bytes before the header of a string end in "id". */
+  private followsIdKey(p: number, size: number): boolean {
+    const at = p - (size < 32 ? 3 : 4);
+    return ((this.bytes[at]! << 8) | this.bytes[at + 1]! | LOWER_CASE) === ID;
+  }
+
+  /** Starts a window at `p`. Slicing a string from it is five times faster than decoding it. */
+  private openWindow(p: number): void {
     // A short remainder would not pay for a window of its own.
-    this.windowEnd = this.end - p < 2 * size ? this.end : p + size;
+    const large = this.end - p < 2 * WINDOW_BYTES ? this.end : p + WINDOW_BYTES;
+    this.windowEnd = this.windowUses < DENSE_WINDOW_USES ? Math.min(p + SMALL_WINDOW_BYTES, this.end) : large;
+    this.windowStart = p;
+    this.windowUses = 0;
     this.window = latin1Slice.call(this.bytes, p, this.windowEnd);
-    return true;
   }
 }
 

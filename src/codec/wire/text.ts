@@ -7,6 +7,12 @@ import { MAX_STRING_LENGTH } from "../../runtime/values/object-size.ts";
  */
 export const utf8Write = Buffer.prototype.utf8Write as (this: Uint8Array, text: string, offset: number) => number;
 
+/**
+ * A slice retains the string that it was cut from. One of this size costs hardly more time than a short string, and
+ * takes under 300 bytes with the slice.
+ */
+export const SMALL_WINDOW_BYTES = 240;
+
 export const utf8Slice = Buffer.prototype.utf8Slice as (this: Uint8Array, start: number, end: number) => string;
 /** Decodes bytes that are known to be ASCII. */
 export const latin1Slice = Buffer.prototype.latin1Slice as (this: Uint8Array, start: number, end: number) => string;

@@ -1,6 +1,6 @@
-import { latin1Slice } from "../../codec/wire/text.ts";
+import { latin1Slice, SMALL_WINDOW_BYTES } from "../../codec/wire/text.ts";
 
-/** A string that the application retains keeps its window alive, so windows are small. */
+/** A string that the application retains keeps its window alive, so windows are small, and a value's first one is smaller. */
 const MAX_WINDOW_BYTES = 512;
 
 /** Slices a value's ASCII strings from a longer decoded string, the window. That is five times faster than decoding. */
@@ -27,7 +27,7 @@ export class AsciiWindow {
   read(bytes: Uint8Array, start: number, end: number): string {
     this.#count++;
     if (end > this.#end || start < this.#start) {
-      const windowEnd = Math.min(start + MAX_WINDOW_BYTES, this.#limit);
+      const windowEnd = Math.min(start + (this.#end === 0 ? SMALL_WINDOW_BYTES : MAX_WINDOW_BYTES), this.#limit);
       if (end >= windowEnd) return latin1Slice.call(bytes, start, end);
       this.#text = latin1Slice.call(bytes, start, windowEnd);
       this.#start = start;
