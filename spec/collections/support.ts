@@ -1,3 +1,4 @@
+import "../support/code-budget.ts";
 import { runSteps } from "../../src/base/async/steps.ts";
 import { REDUCE } from "../../src/codec/classes/serializers.ts";
 import { decode, encode, register } from "../../src/codec/index.ts";

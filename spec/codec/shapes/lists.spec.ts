@@ -1,3 +1,4 @@
+import "../../support/code-budget.ts";
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import {
   DecodeError,

@@ -1,3 +1,4 @@
+import "../../support/code-budget.ts";
 import { describe, expect, test } from "bun:test";
 import { DecodeError, Decoder, decode, encode } from "../../../src/codec/index.ts";
 import { codePoint } from "../../support/code-point.ts";

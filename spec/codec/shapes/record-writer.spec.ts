@@ -1,3 +1,4 @@
+import "../../support/code-budget.ts";
 import { beforeEach, describe, expect, test } from "bun:test";
 import { decode, Encoder, type EncoderOptions, encode } from "../../../src/codec/index.ts";
 import { MAX_KEYS } from "../../../src/codec/jit/code.ts";
@@ -292,7 +293,7 @@ describe("generated code", () => {
     expect(pages.filter(([, object]) => hasCode(cache, Object.keys(object!)))).toEqual([]);
   });
 
-  test("is limited in total, and made less readily each time that it reaches the limit", () => {
+  test("is limited in total, and dropped when it reaches the limit", () => {
     const cache = new ShapeCache(2);
     const count = MAX_COMPILED_KEYS / MAX_KEYS;
     const keysOf = (s: number) => list(MAX_KEYS, k => `${s} ${k}`);
@@ -302,7 +303,7 @@ describe("generated code", () => {
     };
     withCache(cache, () => {
       expect(list(count, s => use(s, 2))).toEqual(list(count, s => s < count - 1));
-      expect([hasCode(cache, keysOf(0)), use(0, 2), use(1, 4)]).toEqual([false, false, true]);
+      expect([hasCode(cache, keysOf(0)), use(0, 2)]).toEqual([false, true]);
     });
   });
 

@@ -1,3 +1,4 @@
+import "../../support/code-budget.ts";
 import { describe, expect, test } from "bun:test";
 import * as msgpack from "@msgpack/msgpack";
 import { Decoder } from "../../../src/codec/decoder.ts";

@@ -1,3 +1,4 @@
+import "../../support/code-budget.ts";
 import { describe, expect, test } from "bun:test";
 import { DecodeError, Decoder, decode, encode, register, registerSerializer } from "../../../src/codec/index.ts";
 import { MAX_READER_SHAPES, USES_BEFORE_READER } from "../../../src/codec/jit/readers.ts";

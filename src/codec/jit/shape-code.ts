@@ -1,6 +1,6 @@
 import type { ValueDecoder } from "../context.ts";
 import { defineOwn, emptySlotsOf, setProperty, takeSlots } from "../types/property.ts";
-import { MAX_KEYS, makeCode, quoteKeys } from "./code.ts";
+import { isAffordable, MAX_KEYS, makeCode, quoteKeys } from "./code.ts";
 
 /** Objects with more keys are taken for dictionaries, and get no `ShapeCode`. */
 export const MAX_KNOWN_KEYS = 256;
@@ -56,7 +56,7 @@ export abstract class ShapeCode {
   }
 
   private isDue(uses: number): boolean {
-    return this.canCompile && ++this.uses >= uses;
+    return this.canCompile && ++this.uses >= uses && isAffordable(this.uses);
   }
 
   private compile<T>(source: (quotedKeys: string[]) => string): T | null {

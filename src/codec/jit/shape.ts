@@ -2,7 +2,7 @@ import { hasNoExtraKeys, shallowSizeOf } from "../../runtime/values/object-size.
 import { BUILTIN, ordinarySize } from "../registry/builtin-objects.ts";
 import { areSparse, setProperty } from "../types/property.ts";
 import { REFERENCE_MARK } from "../wire/constants.ts";
-import { makeCode, quoteKeys } from "./code.ts";
+import { isAffordable, makeCode, quoteKeys } from "./code.ts";
 
 /** The values of one property across a list of records. */
 export type Column = unknown[];
@@ -23,12 +23,13 @@ const COMPILED_OBJECTS = 500;
 const BLOCK_ROWS = 128;
 /** Wide tables get code too, which needs only one short statement per key. */
 const MAX_COLUMNS = 256;
-/** The cache of shapes is cleared when it reaches this size. */
+/** At this size, `shapes` replaces `olderShapes`, so that only those in use stay cached. */
 const MAX_CACHED_SHAPES = 256;
 /** A key list is not cached if its JSON is longer than this, because keys can be as large as a message. */
 const MAX_CACHED_LENGTH = 4096;
 
-const shapes = new Map<string, Shape>();
+let shapes = new Map<string, Shape>();
+let olderShapes = new Map<string, Shape>();
 
 /** Converts between columns and objects that have the same keys in the same order. Generates code for hot shapes. */
 export class Shape {
@@ -40,8 +41,9 @@ export class Shape {
   static of(keys: readonly string[]): Shape {
     const name = JSON.stringify(keys);
     if (name.length > MAX_CACHED_LENGTH) return new Shape(keys);
-    if (shapes.size >= MAX_CACHED_SHAPES && !shapes.has(name)) shapes.clear();
-    return shapes.getOrInsertComputed(name, () => new Shape(keys));
+    const shape = shapes.get(name) ?? olderShapes.get(name) ?? new Shape(keys);
+    if (shapes.size >= MAX_CACHED_SHAPES && !shapes.has(name)) [olderShapes, shapes] = [shapes, new Map()];
+    return shapes.getOrInsert(name, shape);
   }
 
   /** Returns the plain objects of this shape, and appends the indexes of other values to `missed`. Runs no getters. */
@@ -83,7 +85,7 @@ export class Shape {
   private codeFor(count: number): NonNullable<typeof this.code> | null {
     if (this.code !== null) return this.code;
     this.seen += count;
-    if (this.seen >= COMPILED_OBJECTS) {
+    if (this.seen >= COMPILED_OBJECTS && isAffordable(this.seen)) {
       this.seen = 0;
       this.code = compile(this.keys);
     }

@@ -1,4 +1,5 @@
 import { random } from "../../runtime/values/random.ts";
+import { isAffordable } from "../jit/code.ts";
 import { compileRecordWriter, type RecordWriter, Site } from "../jit/record-writer.ts";
 import { areSameKeys, hashKeys, isReferable, sizeOfKeys } from "./keys.ts";
 
@@ -19,7 +20,7 @@ const MAX_SPREAD = 32;
 const MAX_COUNTED_OBJECTS = 4096;
 /** Objects of a shape to write before generated code pays for its compilation. */
 export const COMPILED_USES = 512;
-/** A cache generates code for this many keys in total. Then it starts over, and requires twice as many uses. */
+/** A cache generates code for this many keys in total. Then it starts over. */
 export const MAX_COMPILED_KEYS = 8192;
 
 /** The keys of some objects, with what the encoder has learned about them and their state in the current message. */
@@ -71,7 +72,7 @@ export class ShapeCache {
   private compiledKeys = 0;
 
   /** @param requiredUses the number of objects of a shape after which it may get generated code */
-  constructor(private requiredUses = COMPILED_USES) {}
+  constructor(private readonly requiredUses = COMPILED_USES) {}
 
   find(keys: readonly string[], kind: number): WrittenShape | null {
     const at = recentIndexOf(keys);
@@ -101,7 +102,7 @@ export class ShapeCache {
   /** Counts an object whose shape has no writer. Returns the writer if it is generated now. */
   countUse(shape: WrittenShape): RecordWriter | null {
     if (shape.uses++ === 0) shape.since = this.objects;
-    if (shape.uses < this.requiredUses) return null;
+    if (shape.uses < this.requiredUses || !isAffordable(shape.uses)) return null;
     const isFrequent = this.objects - shape.since <= shape.uses * MAX_SPREAD;
     shape.uses = 0;
     if (!isFrequent || this.compiledKeys >= MAX_COMPILED_KEYS) return null;
@@ -126,7 +127,6 @@ export class ShapeCache {
     this.rootSite.miss();
     this.listSite.miss();
     this.compiledKeys = 0;
-    this.requiredUses *= 2;
   }
 
   private findAndRemember(keys: readonly string[], kind: number, at: number): WrittenShape | null {

@@ -3,6 +3,7 @@
 //
 // All nodes are in one array, which stays in the processor's cache. An object for each would cost a miss per fork.
 
+import { isAffordable } from "../jit/code.ts";
 import { addKeyReader, USES_BEFORE_READER, type Variant, valuesReader } from "../jit/readers.ts";
 import { MAX_KNOWN_KEYS, type Reader, ShapeCode } from "../jit/shape-code.ts";
 import { MAX_SHAPE_KEY_LENGTH } from "../wire/constants.ts";
@@ -74,7 +75,7 @@ export class TreeShape extends ShapeCode {
     if (uses % USES_BEFORE_READER !== 0) return false;
     const isCommon = slowReads - this.consideredAt <= USES_BEFORE_READER / MIN_READER_SHARE;
     this.consideredAt = slowReads;
-    return isCommon || uses >= USES_OF_RARE_SHAPE;
+    return (isCommon || uses >= USES_OF_RARE_SHAPE) && isAffordable(uses);
   }
 }
 

@@ -1,4 +1,4 @@
-import { makeCode, quoteKeys } from "../../codec/jit/code.ts";
+import { isAffordable, makeCode, quoteKeys } from "../../codec/jit/code.ts";
 import { areSparse } from "../../codec/types/property.ts";
 import * as f from "../format.ts";
 import type { AsciiWindow } from "./ascii-window.ts";
@@ -15,6 +15,8 @@ export class StoredShape {
   readonly kind: StoredKind | null;
   #code: RecordReader | null = null;
   #uses = 0;
+  /** The number of uses at which to ask for code again. */
+  #due = USES_BEFORE_CODE;
   #positions: Map<string, number> | null = null;
   #lastName: string;
   #lastPosition = 0;
@@ -38,9 +40,11 @@ export class StoredShape {
 
   /** Counts a use of the shape. Returns null until it is used often, and if code can't be generated. */
   code(): RecordReader | null {
-    if (this.#uses < USES_BEFORE_INLINING) {
-      const isHot = ++this.#uses === USES_BEFORE_INLINING;
-      if (isHot || this.#uses === USES_BEFORE_CODE) this.#code = recordReaderOf(this.names, isHot);
+    if (this.#uses < this.#due && ++this.#uses === this.#due) {
+      const uses = this.#uses;
+      this.#code = recordReaderOf(this.names, uses) ?? this.#code;
+      const next = isAffordable(uses) ? USES_BEFORE_INLINING : 2 * uses;
+      this.#due = uses < USES_BEFORE_INLINING ? Math.min(next, USES_BEFORE_INLINING) : next;
     }
     return this.#code;
   }
@@ -62,16 +66,15 @@ const MAX_COMPILED_SHAPES = 256;
 /** Generated code by property names. It outlives collections, because new versions usually have the same shapes. */
 const compiled = new Map<string, { readonly code: RecordReader | null; readonly isInlined: boolean }>();
 
-/**
- * Returns null if code can't be generated. Inlined code is faster, but takes several times as long to compile, so ask for
- * it only if the shape is used very often.
- */
-function recordReaderOf(names: readonly string[], isInlined: boolean): RecordReader | null {
+/** Returns null if code can't be generated. Inlined code is faster, but takes several times as long to compile. */
+function recordReaderOf(names: readonly string[], uses: number): RecordReader | null {
+  const isInlined = uses >= USES_BEFORE_INLINING;
   const quoted = areSparse(names) ? null : quoteKeys(names);
   if (quoted === null) return null;
   const literal = `{ ${quoted.map((name, i) => `${name}: v${i}`).join(", ")} }`;
   const known = compiled.get(literal);
   if (known !== undefined && (known.isInlined || !isInlined)) return known.code;
+  if (!isAffordable(uses)) return known?.code ?? null;
   if (compiled.size >= MAX_COMPILED_SHAPES) compiled.delete(compiled.keys().next().value!);
   const values = names.map((_, i) => `v${i}`);
   const body = isInlined
