@@ -106,7 +106,6 @@ export function testGroups(poolOf: () => PoolClient, newFile: () => string, plac
     const [log, gate, never] = [newFile(), newFile(), newFile()];
     const map = (step: Step) => poolOf().map(group.with({ timeout: 1000 }).call.step, [step]);
     const good = [1, 2].map(value => map({ value, log, gate }));
-    await until(() => linesIn(log).length === 2);
     const bad = errorOf(map({ value: 0, log, gate: never, blocks: true }));
     await until(() => linesIn(log).length === 3);
     writeFileSync(gate, "");
