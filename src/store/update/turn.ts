@@ -8,7 +8,7 @@ import { TURN_MS } from "../timeouts.ts";
 import { BlockingCall } from "../wait/thread-waits.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
-import type { Contention, Contentions } from "./contention.ts";
+import { Contention } from "./contention.ts";
 
 /** `PLASMID_TURN_ASYNC` and `PLASMID_TURN_WATCH`. */
 const ASYNC = -1;
@@ -16,6 +16,8 @@ const WATCH = -2;
 
 /** The number of attempts that must fail during an update's own turn before it may time out. */
 const MAX_LOST_TURNS = 10;
+/** The history of all names is dropped when more have been contended. */
+const MAX_CONTENDED_NAMES = 256;
 
 /**
  * Only an "async" update waits for the turns of its own thread. Those can't end while the thread blocks, and one of them
@@ -36,17 +38,15 @@ export interface TurnDeps {
  */
 export class Turn implements Disposable {
   readonly #deps: TurnDeps;
-  readonly #contentions: Contentions;
+  readonly #contentions: Map<string, Contention>;
   readonly #name: string;
   readonly #kind: TurnKind;
   /** Undefined until updates of the name have collided. */
   #contention: Contention | undefined;
   /** 0 unless this update is in the core's queue. */
   #ticket = 0;
-  /** When it drew that ticket, unless it has inherited it. */
-  #enqueuedAt = Infinity;
-  /** 0 until the ticket has had its turn. */
-  #sliceEnd = 0;
+  /** When it drew that ticket; undefined once that has had its turn. */
+  #enqueuedAt: number | undefined;
   /** 0 between attempts. */
   #attemptAt = 0;
   /** When the first failed attempt began. */
@@ -54,15 +54,14 @@ export class Turn implements Disposable {
   #wastedMs = 0;
   #longestMs = 0;
   #lostTurns = 0;
-  #hasClaimed = false;
 
-  constructor(deps: TurnDeps, contentions: Contentions, name: string, kind: TurnKind) {
+  constructor(deps: TurnDeps, contentions: Map<string, Contention>, name: string, kind: TurnKind) {
     this.#deps = deps;
     this.#contentions = contentions;
     this.#name = name;
     this.#kind = kind;
-    this.#contention = contentions.find(name);
-    if (this.#contention !== undefined) this.#inherit(this.#contention);
+    this.#contention = contentions.size === 0 ? undefined : contentions.get(name);
+    this.#ticket = this.#contention?.begin(now()) ?? 0;
   }
 
   get hasTicket(): boolean {
@@ -92,7 +91,6 @@ export class Turn implements Disposable {
   /** Takes or renews the turn, so that no other update repeats or invalidates long work. False if another is ahead. */
   claim(): boolean {
     this.#enqueue();
-    this.#hasClaimed = true;
     return this.mayPut(this.#kind === "blocking" ? TURN_MS.merge.blocking : TURN_MS.merge.async);
   }
 
@@ -104,8 +102,9 @@ export class Turn implements Disposable {
   lost(limitMs: number, deadline = Infinity): void {
     const time = now();
     this.#failingSince = Math.min(this.#failingSince, this.#attemptAt);
-    const ms = this.#endAttempt(this.#collided(), time);
-    this.#sliceEnd = 0;
+    const ms = time - this.#attemptAt;
+    this.#collided().noteAttempt(ms);
+    this.#attemptAt = 0;
     this.#wastedMs += ms;
     this.#longestMs = Math.max(this.#longestMs, ms);
     if (this.#ticket !== 0) this.#lostTurns++;
@@ -128,43 +127,27 @@ export class Turn implements Disposable {
 
   #begin(): void {
     this.#attemptAt = now();
-    if (this.#ticket === 0 || this.#sliceEnd !== 0) return;
-    const waitedMs = this.#attemptAt - this.#enqueuedAt;
-    this.#sliceEnd = this.#attemptAt + Math.min(Math.max(TURN_MS.slice, waitedMs / 2), TURN_MS.maxSlice);
-  }
-
-  #inherit(contention: Contention): void {
-    const time = now();
-    contention.noteBegin(time);
-    if (time >= contention.sliceEnd) this.#contentions.release(contention);
-    if (contention.ticket === 0) return;
-    this.#ticket = contention.ticket;
-    this.#sliceEnd = contention.sliceEnd;
-    contention.ticket = 0;
+    if (this.#enqueuedAt === undefined) return;
+    const sliceMs = Math.min(Math.max(TURN_MS.slice, (this.#attemptAt - this.#enqueuedAt) / 2), TURN_MS.maxSlice);
+    this.#collided().sliceEnd = this.#attemptAt + sliceMs;
+    this.#enqueuedAt = undefined;
   }
 
   #finish(contention: Contention): void {
     const time = now();
-    this.#endAttempt(contention, time);
-    if (this.#ticket === 0 || time >= this.#sliceEnd || !contention.isBackToBack) return;
-    if (this.#longestMs > 0 || this.#hasClaimed) {
-      // Shorten the turn, because the next update may never come.
-      this.#longestMs = 0;
-      if (!attempt(() => this.#isNext(ASYNC))) return;
-    }
-    this.#contentions.keep(contention, this.#ticket, this.#sliceEnd);
+    contention.noteAttempt(time - this.#attemptAt);
+    if (this.#ticket === 0 || time >= contention.sliceEnd || !contention.isBackToBack) return;
+    // Shorten the turn, because the next update may never come.
+    this.#longestMs = 0;
+    if (!attempt(() => this.#isNext(ASYNC))) return;
+    contention.keep(this.#ticket);
     this.#ticket = 0;
   }
 
-  #endAttempt(contention: Contention, time: number): number {
-    const ms = time - this.#attemptAt;
-    contention.noteAttempt(ms);
-    this.#attemptAt = 0;
-    return ms;
-  }
-
   #collided(): Contention {
-    this.#contention ??= this.#contentions.add(this.#name);
+    if (this.#contention !== undefined) return this.#contention;
+    if (this.#contentions.size === MAX_CONTENDED_NAMES) this.#contentions.clear();
+    this.#contention = this.#contentions.getOrInsertComputed(this.#name, () => new Contention(this.#deps.segment));
     return this.#contention;
   }
 
@@ -199,7 +182,7 @@ export class Turn implements Disposable {
 
   #block(): void {
     using call = new BlockingCall();
-    this.#contentions.releaseAll();
+    for (const contention of this.#contentions.values()) contention.release();
     for (const enqueueAt = this.#enqueueTime(); ;) {
       if (now() >= enqueueAt) this.#enqueue();
       if (this.#isNext(Math.ceil(call.nextSleepMs(now() + TURN_MS.poll.blocking)))) return;

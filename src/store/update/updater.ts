@@ -16,7 +16,7 @@ import { checkSignal, timeoutOf, type WaitOptions } from "../wait/wait-options.t
 import { CONDITION, type PutCondition, updateOf } from "../write/put-condition.ts";
 import type { QueuedWrite } from "../write/write-queues.ts";
 import type { MeasuredObject, Writer } from "../write/writer.ts";
-import { Contentions } from "./contention.ts";
+import type { Contention } from "./contention.ts";
 import { Turn, type TurnDeps } from "./turn.ts";
 import {
   checkDefined,
@@ -53,14 +53,13 @@ type ReadBackMode = typeof ReadMode.BLOCKING | typeof ReadMode.IN_MEMORY;
 /** Replaces the value of a name with a function of it: reads, calls the function, and puts if the name is unchanged. */
 export class Updater {
   readonly #deps: Deps;
-  readonly #contentions: Contentions;
+  readonly #contentions = new Map<string, Contention>();
   readonly #store: string;
   /** The collection that the last update stored. Weak, because it holds its parts. */
   #last: Weak<{ name: string; ref: ObjectRef; recreate: () => unknown }> | undefined;
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    this.#contentions = new Contentions(deps.segment);
     this.#store = deps.segment.name;
   }
 
