@@ -1764,6 +1764,7 @@ declare const StructureKind: {
   readonly failures: "F";
   readonly cache: "K";
   readonly snapshot: "P";
+  readonly journal: "J";
 };
 
 type StructureKind = (typeof StructureKind)[keyof typeof StructureKind];

@@ -357,19 +357,35 @@ export interface ContextPropagator<T = unknown> {
 }
 
 /** Options of `mapIterable`. */
-export interface MapIterableOptions<Refs extends boolean = boolean> extends MapOptions {
+export interface MapIterableOptions<
+  Refs extends boolean = boolean,
+  Item = unknown,
+  Batch extends number | undefined = undefined,
+> extends MapOptions<Item, Batch> {
   /** With false, yields the results as they finish. Default: true, which is the order of the items. */
   ordered?: boolean;
-  /** Yields a ref to each result instead of its value. Each item then has a call of its own. Default: false. */
+  /** Yields a ref to each result instead of its value. Default: false. */
   refs?: Refs;
 }
 
 /** Options of `map`. */
-export interface MapOptions {
-  /** Items per call. A call reads its items as one value, so they share the objects they have in common. Default: 1. */
+export interface MapOptions<Item = unknown, Batch extends number | undefined = undefined> {
+  /** How many small items travel to a worker together. It changes only the speed. Default: 1. */
   chunk?: number;
+  /** Calls the function with arrays of this many items. Only the last is shorter. Default: with each item. */
+  batch?: Batch;
   /**
-   * Cancels the whole `map` after this many milliseconds, or after a time like `"1m"`. For each call, use `with`.
+   * Is called and awaited for an item that threw, crashed its process, timed out or could not be encoded. The item is then
+   * left out, and the map goes on. An error of `onError` ends the map. Default: the first failure ends the map.
+   */
+  onError?(
+    error: PlasmidError & {
+      readonly index: number;
+    },
+    item: Item,
+  ): unknown;
+  /**
+   * Cancels the whole `map` after this many milliseconds, or after a time like `"1m"`. For each item, use `with`.
    * Default: no timeout.
    */
   timeout?: Duration;
@@ -520,10 +536,10 @@ export declare abstract class PoolClient {
    */
   asCompleted<T>(refs: Iterable<ObjectRef<T>>, options?: WaitOptions): AsyncGenerator<ObjectRef<T>, void>;
   /**
-   * Runs a task, or a method of an actor or a group, on each item and returns the results in order. Items are consumed as
-   * workers become free, so a long source does not fill the store. Items that are refs are resolved. A failure cancels
-   * the remaining calls. The options of `with` apply to each chunk. The option `args` has further arguments, which follow
-   * the item in each call. They are stored once, and read for each item.
+   * Runs a task, or a method of an actor or a group, on each item and returns the results in order. A generator adds each
+   * of its values. Items are consumed as workers become free, so a long source does not fill the store. Items that are refs
+   * are resolved. Without `onError`, a failure cancels the remaining calls. The options of `with` apply to each item. The
+   * option `args` has further arguments, which follow the item in each call. They are stored once, and read for each item.
    *
    * An iterator's items are captured as they are yielded. Those of an array, Set or Map are captured at the call, up to
    * 32 MiB of waiting items. If one beyond that has changed before its turn, the call rejects with InvalidArgumentError.
@@ -532,26 +548,35 @@ export declare abstract class PoolClient {
    * InvalidArgumentError.
    * @example `const doubled = await pool.map(double, [1, 2, 3], { chunk: 2 });`
    */
-  map<T, R, A extends unknown[] = [], Given = undefined>(
-    this: MapCheck<R, A, Given>,
+  map<T, R, A extends unknown[] = [], Given = undefined, Batch extends number | undefined = undefined, Item = unknown>(
+    this: MapCheck<A, Given>,
     task: Mapper<T, A, R>,
-    items: NoInfer<MapItems<T>>,
-    options?: MapOptions & MapArguments<A, Given>,
-  ): Promise<Awaited<R>[]>;
+    items: NoInfer<MapItems<T, Batch>> & (Iterable<Item> | AsyncIterable<Item>),
+    options?: MapOptions<NoInfer<FailedItem<Item, Batch>>, Batch> & MapArguments<A, Given>,
+  ): Promise<MapResult<R>[]>;
   /**
-   * Like `map`, but yields the results. It starts with the loop, captures each item when its turn comes, and stays only a
-   * bounded number of items and bytes ahead of the loop. Leaving the loop closes the source and cancels the running calls,
-   * and so does the first failure. With `refs: true` it can be the source of another map, which then releases each ref.
+   * Like `map`, but yields the results, as `for await (const item of items) yield await task(item)` would. It starts with the
+   * loop, captures each item when its turn comes, and stays only a bounded number of items and bytes ahead. A failure
+   * cancels the later calls, and is thrown after the earlier results. Leaving the loop closes the source and cancels all
+   * calls. With `refs: true` it can be the source of another map, which then releases each ref.
    *
    * @throws InvalidArgumentError; in the loop, the errors of `map`.
    * @example `for await (const doubled of pool.mapIterable(double, [1, 2, 3], { ordered: false })) console.log(doubled);`
    */
-  mapIterable<T, R, A extends unknown[] = [], Given = undefined, Refs extends boolean = false>(
-    this: MapCheck<R, A, Given>,
+  mapIterable<
+    T,
+    R,
+    A extends unknown[] = [],
+    Given = undefined,
+    Refs extends boolean = false,
+    Batch extends number | undefined = undefined,
+    Item = unknown,
+  >(
+    this: MapCheck<A, Given>,
     task: Mapper<T, A, R>,
-    items: NoInfer<MapItems<T>>,
-    options?: MapIterableOptions<Refs> & MapArguments<A, Given>,
-  ): AsyncGenerator<Refs extends true ? ObjectRef<Awaited<R>> : Awaited<R>, void>;
+    items: NoInfer<MapItems<T, Batch>> & (Iterable<Item> | AsyncIterable<Item>),
+    options?: MapIterableOptions<Refs, NoInfer<FailedItem<Item, Batch>>, Batch> & MapArguments<A, Given>,
+  ): AsyncGenerator<Refs extends true ? ObjectRef<MapResult<R>> : MapResult<R>, void>;
 }
 
 /** Options of `Pool.open`: those of `Store.open`, plus the worker settings. */
@@ -725,7 +750,7 @@ export declare class Task<A extends unknown[] = never[], R = unknown, N extends 
 /** The task was cancelled or exceeded its `timeout`. */
 export declare class TaskCancelledError extends CallError {
   readonly code: "ERR_PLASMID_TASK_CANCELLED";
-  constructor(what: string, place: TaskPlace);
+  constructor(what: string, place: TaskPlace, cause?: unknown);
 }
 
 /**
@@ -998,7 +1023,7 @@ declare abstract class CallError extends PlasmidError implements TaskPlace {
   readonly task: string;
   readonly pid: number;
   readonly node?: string | undefined;
-  /** From a map, the position of the item among all items. If a whole chunk has failed, that of its first item. */
+  /** From a map, the position of the item among all items. For a batch, that of its first item. */
   readonly index?: number;
   constructor(code: string, what: string, { task, pid, node }: TaskPlace, options?: ErrorOptions);
 }
@@ -1011,6 +1036,9 @@ type CreateParameters<A extends unknown[]> = [] extends A
         args: Submitted<A>;
       },
     ];
+
+/** What `onError` gets, if the source yields `Item`. */
+type FailedItem<Item, Batch> = [Batch] extends [undefined] ? Item : Item[];
 
 type GroupOptions<A extends unknown[]> = ActorGroupOptions<Submitted<A>> &
   ([] extends A
@@ -1062,18 +1090,38 @@ type MapArguments<A extends unknown[], Given> = {
 };
 
 /** The type of `this` for a map, which turns a mistake into advice. */
-type MapCheck<R, A, Given> = NoGenerator<
-  R,
-  "pool.map cannot run a generator: call task.submit(item) for each item, or return an array"
-> &
-  IfSome<[Given, A], [undefined, [unknown, ...unknown[]]], "pass the other arguments as { args: [...] }", unknown>;
+type MapCheck<A, Given> = IfSome<
+  [Given, A],
+  [undefined, [unknown, ...unknown[]]],
+  "pass the other arguments as { args: [...] }",
+  unknown
+>;
 
-/** The items of a map, each as a value or a ref. */
-type MapItems<T> = Iterable<Submitted<[T]>[0]> | AsyncIterable<Submitted<[T]>[0]>;
+/** An item of a map as a value or a ref, if the function takes a `T`. */
+type MapItem<T, Batch> = [Batch] extends [undefined]
+  ? Submitted<[T]>[0]
+  : T extends readonly (infer E)[]
+    ? Submitted<[E]>[0]
+    : never;
+
+/** The items of a map. */
+type MapItems<T, Batch = undefined> = Iterable<MapItem<T, Batch>> | AsyncIterable<MapItem<T, Batch>>;
+
+/** What a map yields for a function that returns `R`: the values of a generator, and otherwise the result. See `StreamOr`. */
+type MapResult<R> =
+  IsAnyOrNever<R> extends true
+    ? Awaited<R>
+    : [R, true] extends [Yielding<infer T>, infer IsKnown]
+      ? IsKnown extends true
+        ? T
+        : never
+      : Awaited<R>;
 
 /** What `map` and `mapIterable` call for each item: a task, or a method of an actor or a group. */
 type Mapper<T, A extends unknown[], R> =
-  Task<[T, ...A], R> | BoundTask<[T, ...A], R> | ((item: OrRef<T>, ...args: A) => ObjectRef<R> | Promise<R>);
+  | Task<[T, ...A], R>
+  | BoundTask<[T, ...A], R>
+  | ((item: OrRef<T>, ...args: A) => ObjectRef<R> | Promise<R> | RefStream<R>);
 
 /** The longest tuple that `Repeat` builds, to stay within TypeScript's recursion limit. */
 type MaxTupleLength = 500;

@@ -36,7 +36,8 @@ async function perform({ value, log, gate, blocks, isDeaf, ms, fails, deaths = 0
   }
   if (ms !== undefined) await sleep(ms);
   if (deaths > 0 && linesIn(log!).length <= deaths) process.kill(process.pid, "SIGKILL");
-  if (fails) throw new RangeError(`no ${value}`);
+  // Some errors are too large to travel like a small result.
+  if (fails) throw new RangeError(`no ${value}${"!".repeat(value % 5 === 4 ? 3000 : 0)}`);
   return value;
 }
 
@@ -44,6 +45,36 @@ function tally(item: number, seen: number[]): number {
   return seen.push(item);
 }
 
+/** An item of the model test. Its result has `padding` bytes, or with -1 cannot be encoded. A generator yields it `count` times. */
+export interface Piece extends Step {
+  readonly padding?: number;
+  readonly count?: number;
+}
+
+export interface Worked {
+  readonly values: number[];
+  readonly padding: unknown;
+}
+
+async function workOn(given: Piece | Piece[]): Promise<Worked> {
+  const pieces = [given].flat();
+  const values: number[] = [];
+  for (const piece of pieces) values.push(await perform(piece));
+  const { padding = 0 } = pieces[0]!;
+  return { values, padding: padding < 0 ? new WeakMap() : new Uint8Array(padding) };
+}
+
+/** Fails only after its values. */
+async function* spreadOut(given: Piece | Piece[]): AsyncGenerator<Worked> {
+  const [{ value, padding, count = 1 }] = [given].flat() as [Piece];
+  for (let i = 0; i < count; i++) yield await workOn({ value: 1000 * value + i, padding });
+  for (const piece of [given].flat()) await perform(piece);
+}
+
+export const work = task(import.meta, "work", workOn);
+export const spread = task(import.meta, "spread", spreadOut);
+export const sureStep = task(import.meta, "sureStep", perform, { idempotent: true, retries: 1, retryDelay: 0 });
+export const same = task(import.meta, "same", (value: unknown) => value);
 export const step = task(import.meta, "step", perform);
 export const count = task(import.meta, "count", tally);
 export const batch = task(import.meta, "batch", (i: number, bytes: number) => new Uint8Array(bytes).fill(i));
@@ -68,6 +99,8 @@ export class Scorer {
 
   step = perform;
   run = perform;
+  work = workOn;
+  #total = 0;
   count = tally;
   lastByte = lastByte.run;
   batch = batch.run;
@@ -79,6 +112,26 @@ export class Scorer {
   place(): { pid: number; node: string | undefined; gpus: readonly number[] | undefined } {
     const { node, resources } = taskContext()!;
     return { pid: process.pid, node, gpus: resources.gpu };
+  }
+
+  async *spread(given: Piece | Piece[]): AsyncGenerator<Worked> {
+    yield* spreadOut(given);
+  }
+
+  /** Returns the sum of the values so far. */
+  async accumulate(piece: Piece): Promise<Worked> {
+    const worked = await workOn(piece);
+    this.#total += piece.value;
+    return { ...worked, values: [this.#total] };
+  }
+
+  lastBytes(arrays: Uint8Array[]): number[] {
+    return arrays.map(lastByte.run);
+  }
+
+  /** Performs a step again and again. */
+  async *counted(step: Step): AsyncGenerator<number> {
+    for (;;) yield await perform(step);
   }
 
   *upTo(count: number): Generator<number> {

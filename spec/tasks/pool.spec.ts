@@ -73,7 +73,6 @@ describe.each([2, 0])("a pool with %d workers", workers => {
   test("refuses a map without a task, items or a number of items", async () => {
     const calls = [
       () => pool.map((() => 1) as never, [1]),
-      () => pool.map(tasks.numbers as never, [1]),
       () => pool.map(tasks.sleep, 5 as never),
       () => pool.map(tasks.sleep, [1], 2 as never),
       ...[0, -1, 1.5, Number.NaN, "2"].map(chunk => () => pool.map(tasks.sleep, [1], { chunk: chunk as number })),

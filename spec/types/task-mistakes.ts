@@ -63,10 +63,6 @@ pool.run(sync, 1);
 pool.run(async.with({ timeout: 1 }), 1);
 // @ts-expect-error: write for await
 pool.run(annotated, 1);
-// @ts-expect-error: call task.submit(item)
-pool.map(sync, [1]);
-// @ts-expect-error: call task.submit(item)
-pool.map(async, [1]);
 
 // @ts-expect-error: pass the other arguments
 pool.map(add, [1]);
@@ -74,7 +70,5 @@ pool.map(add, [1]);
 pool.map(add, [1], { chunk: 2 });
 // @ts-expect-error: pass the other arguments
 pool.mapIterable(add, [1]);
-// @ts-expect-error: call task.submit(item)
-pool.mapIterable(sync, [1]);
 // @ts-expect-error: nest the ref
 Reader.createGroup({ size: 2, args: [ref] });

@@ -7,6 +7,7 @@ import {
   showValue,
   throwPrivateConstructor,
 } from "../base/arguments.ts";
+import { READ_AHEAD, type ReadAhead } from "../base/async/read-ahead.ts";
 import { TimeSlice } from "../base/async/time-slice.ts";
 import { InvalidArgumentError, StoreClosedError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
@@ -252,6 +253,30 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
       if (message.error !== undefined) throw message.error;
       return message.value as T;
     });
+  }
+
+  /** @internal Like a plain loop, but a message stays in the channel until it is acknowledged. */
+  [READ_AHEAD](): ReturnType<ReadAhead[typeof READ_AHEAD]> {
+    let held = 0;
+    const iterator = this.#iterate({ ...limitsOf(undefined), isPlainLoop: true }, (message, { inbox }) => {
+      // Throwing would close the inbox, and so return the earlier messages although the loop gets their results.
+      if (message.error !== undefined)
+        return { value: message.error, isError: true, ack: () => inbox.acknowledge(message) };
+      held++;
+      const ack = () => {
+        held--;
+        inbox.acknowledge(message);
+      };
+      return { value: message.value, ack };
+    });
+    return {
+      read: async () => (await iterator.next()).value,
+      close: () => void iterator.return!(),
+      isStalled: () => {
+        const { ready, delayed, running, ended, capacity } = infoOf(this.#calls);
+        return ready + delayed === 0 && (ended ? running > held : running >= capacity);
+      },
+    };
   }
 
   /**

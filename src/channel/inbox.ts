@@ -80,6 +80,7 @@ export class Inbox {
   readonly #store: Store;
   readonly #calls: ChannelCalls;
   readonly #runsJobs: boolean;
+  readonly #isPlainLoop: boolean;
   readonly #maxAttempts: number;
   readonly #timeoutMs: number;
   readonly #deadLetters: DeadLetters;
@@ -121,6 +122,7 @@ export class Inbox {
     this.#calls = calls;
     this.#fansOut = calls.fansOut;
     this.#runsJobs = limits !== undefined;
+    this.#isPlainLoop = limits === undefined || limits.isPlainLoop === true;
     this.#maxAttempts = limits?.maxAttempts ?? Infinity;
     this.#timeoutMs = limits?.timeoutMs ?? Infinity;
     this.#onClose = onClose;
@@ -411,7 +413,7 @@ export class Inbox {
     const { words } = this.#calls;
     const isLast = this.#next === this.#batch.length;
     if (stateAt !== 0) {
-      if (message.error !== undefined && !this.#runsJobs) return this.#moveAside(message);
+      if (message.error !== undefined && this.#isPlainLoop) return this.#moveAside(message);
       const own = state + (this.#runsJobs ? RUNNING : TAKEN);
       // Set the time limit first, so that the message is never running without one.
       if (!this.#setDeadline(row) || Atomics.compareExchange(words, stateAt >> 2, state, own) !== state) return false;
@@ -548,7 +550,7 @@ export class Inbox {
       }
       batch.push(message);
       // A plain loop ends at this message.
-      if (message.error !== undefined && !this.#runsJobs) break;
+      if (message.error !== undefined && this.#isPlainLoop) break;
       at += Message.size + ((Math.max(0, bytes) + 7) & ~7);
     }
     return batch;

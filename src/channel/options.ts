@@ -73,6 +73,8 @@ export interface JobLimits {
   readonly maxAttempts: number;
   readonly deadLetter: string | undefined;
   readonly timeoutMs: number;
+  /** The receiver stands in for a plain loop, and so ends at a message that it cannot decode, and moves that aside. */
+  readonly isPlainLoop?: true;
 }
 
 export const JOB_LIMIT_NAMES = { maxAttempts: 1, deadLetter: 1, leaseTimeout: 1 } as const;

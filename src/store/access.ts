@@ -69,7 +69,10 @@ export function pendingOf(store: GatedStore): PendingObjects {
 }
 
 export interface ValueAccess {
-  readonly codec: Pick<ObjectCodec, "preserve" | "decodeInline" | "importWith" | "busy" | "reentrant"> & {
+  readonly codec: Pick<
+    ObjectCodec,
+    "preserve" | "decodeInline" | "decodeMessage" | "importWith" | "busy" | "reentrant"
+  > & {
     readonly encoder: Pick<ObjectEncoder, "encodeCopy" | "withEncoded">;
     readonly decoder: Pick<
       ObjectDecoder,

@@ -11,6 +11,7 @@ export const StructureKind = {
   failures: "F",
   cache: "K",
   snapshot: "P",
+  journal: "J",
 } as const;
 
 export type StructureKind = (typeof StructureKind)[keyof typeof StructureKind];

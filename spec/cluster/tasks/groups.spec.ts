@@ -7,6 +7,7 @@ import { withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
 import { batch, linesIn, Model, mapGroup, step, useGroup } from "../../tasks/batch-jobs.ts";
 import { testGroups } from "../../tasks/group-checks.ts";
+import { testMaps } from "../../tasks/map-checks.ts";
 import { errorOf } from "../../tasks/pool-kinds.ts";
 import { Model as Started } from "../../tasks/started-actors.ts";
 import { FAST_DEATH, TestCluster } from "../cluster.ts";
@@ -31,6 +32,14 @@ describe.skipIf(withoutDirectory)("on the GPUs of another node", () => {
     () => pool,
     () => join(cluster.nodes[0]!.folder.path, crypto.randomUUID()),
     GPU,
+  );
+
+  testMaps(
+    () => pool,
+    () => join(cluster.nodes[0]!.folder.path, crypto.randomUUID()),
+    true,
+    GPU,
+    { resources: { disk: 1 } },
   );
 
   test("a failed or abandoned start stops all actors, and frees their resources", async () => {

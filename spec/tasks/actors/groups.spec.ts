@@ -48,7 +48,7 @@ onEachPool((poolOf, kind) => {
       }));
       const block = async () => {
         await using group = await Model.createGroup({ size: 2 });
-        if (how === "a map") await Array.fromAsync(poolOf().mapIterable(group.call.step, steps));
+        if (how === "a map") await Array.fromAsync(poolOf().mapIterable(group.call.step, steps, { ordered: false }));
         const controller = new AbortController();
         const actorOf = (i: number) =>
           (how === "its calls" ? group : [...group][i % 2]!).with({ signal: controller.signal });

@@ -129,12 +129,12 @@ describe.each([1, 0])("a pool with %d workers", workers => {
     expect(await Promise.all(upTo(8).map(id => renderer.fail(id).catch(stateIn)))).toEqual(upTo(8).map(stateOf));
   });
 
-  test("map stores an object that the items or results of a chunk share only once", async () => {
-    const table = { words: ["one", "two"], weights: new Float64Array(250_000) };
+  test.each([1, 12])("map gives each item and result its own copy of a shared object, in chunks of %d", async chunk => {
+    const table = { words: ["one", "two"] };
     const items = upTo(12).map(id => ({ id, table }));
-    const results = (await pool.map(tasks.echo, items.values(), { chunk: 12 })) as typeof items;
-    expect(results.map(({ id }) => id)).toEqual(upTo(12));
-    expect(new Set(results.map(result => result.table)).size).toBe(1);
+    const results = (await pool.map(tasks.echo, items.values(), { chunk })) as typeof items;
+    expect(results).toEqual(items);
+    expect(new Set(results.map(result => result.table)).size).toBe(12);
   });
 
   test.each([1, 3])("map snapshots the items next to a promise at call time, in chunks of %d", async chunk => {

@@ -216,11 +216,18 @@ onEachPool(poolOf => {
     await using model = await Model.create();
     expect(model.run).toBeFunction();
     expect(() => pool.mapIterable(model as never, [])).toThrow(/method of an actor/);
-    for (const options of [{ ordered: 0 }, { refs: "yes" }, { chunk: 0 }, { concurrency: 2 }])
+    for (const options of [
+      { ordered: 0 },
+      { refs: "yes" },
+      { chunk: 0 },
+      { batch: 0 },
+      { batch: Infinity },
+      { onError: "skip" },
+      { concurrency: 2 },
+    ])
       expect(() => pool.mapIterable(step, [], options as never)).toThrow(InvalidArgumentError);
     expect(() => pool.mapIterable(step, 1 as never)).toThrow(/the items are 1/i);
     expect(() => pool.mapIterable(async () => 1, [])).toThrow(/method of an actor/);
-    expect(() => pool.mapIterable(batches as never, [])).toThrow(/cannot run the generator/);
   });
 
   test("yields results as they finish without `ordered`", async () => {
@@ -234,7 +241,7 @@ onEachPool(poolOf => {
     expect(values.toSorted((a, b) => a - b)).toEqual(range(300));
   }, 60_000);
 
-  test("runs a bounded number of items past a slow one, and fails behind it", async () => {
+  test("runs a bounded number of items past a slow one, and without `ordered` fails behind it", async () => {
     await using model = await Model.create({ concurrency: 2 });
     const [log, gate] = [newFile(), newFile()];
     const source = endless(value => (value === 0 ? { value, log, gate } : { value, log }));
@@ -249,6 +256,7 @@ onEachPool(poolOf => {
       { value: 0, log, gate: newFile() },
       { value: 1, fails: true },
     ];
-    await expect(poolOf().mapIterable(model.call.step, items).next()).rejects.toMatchObject({ index: 1 });
+    const unordered = poolOf().mapIterable(model.call.step, items, { ordered: false });
+    await expect(unordered.next()).rejects.toMatchObject({ index: 1 });
   }, 60_000);
 });

@@ -211,7 +211,7 @@ export class Guests {
   }
 
   #report(guest: Guest, body: ActorReport, result?: ObjectRef): void {
-    const results = result && [readInline(this.#deps.store, result) ?? result.slot >>> 0];
+    const results = result && [readInline(this.#deps.store, result, 0, body.hasFailed) ?? result.slot >>> 0];
     if (results !== undefined) this.#reported.set(results, [result!]);
     this.#emit({ type: "report", guest, body, results });
   }
@@ -246,7 +246,7 @@ export class Guests {
     this.#forget(holdings);
     let usedBytes = 0;
     const sent = call.results.map(result => {
-      const bytes = guest.grant.call.stream ? undefined : readInline(this.#deps.store, result, usedBytes);
+      const bytes = guest.grant.call.stream ? undefined : readInline(this.#deps.store, result, usedBytes, hasFailed);
       usedBytes += bytes?.length ?? 0;
       return bytes ?? result.slot >>> 0;
     });

@@ -13,13 +13,17 @@ import type { SentResults } from "./task-messages.ts";
 /** An argument list up to this size travels in the grant, and results up to this size together in the report. */
 const INLINE_BYTES = 4096;
 
-const scratch = new Uint8Array(INLINE_BYTES);
+/** The limit for an error. A caller that hands the result on without fetching it must learn that the call has failed. */
+const INLINE_ERROR_BYTES = 32_768;
+
+const errorScratch = new Uint8Array(INLINE_ERROR_BYTES);
+const scratch = errorScratch.subarray(0, INLINE_BYTES);
 const LENGTH = new Int32Array(1);
 
 /** Returns an object's encoded value if it has at most `INLINE_BYTES - usedBytes`, and neither buffers nor refs. */
-export function readInline(store: GatedStore, ref: ObjectRef, usedBytes = 0): Uint8Array | undefined {
-  const length = nodeAccessOf(store).copy(ref, scratch, usedBytes);
-  return length < 0 ? undefined : scratch.slice(usedBytes, usedBytes + length);
+export function readInline(store: GatedStore, ref: ObjectRef, usedBytes = 0, isError = false): Uint8Array | undefined {
+  const length = nodeAccessOf(store).copy(ref, isError ? errorScratch : scratch, usedBytes);
+  return length < 0 ? undefined : errorScratch.slice(usedBytes, usedBytes + length);
 }
 
 /** Fulfils a pending object with what `readInline` returned. Returns false if it cannot, as in a full store. */

@@ -19,6 +19,7 @@ export function isInternal({ name = "", structure }: Partial<Names>): boolean {
       return structure.name.startsWith(InternalName.actor);
     case "cache":
     case "failures":
+    case "journal":
     case "snapshot":
       return true;
     default:

@@ -16,6 +16,7 @@ const VERSION_OFFSETS: Readonly<Record<StructureKind, number>> = {
   [StructureKind.cache]: 0,
   [StructureKind.failures]: 0,
   [StructureKind.snapshot]: 0,
+  [StructureKind.journal]: 0,
   [StructureKind.counter]: 8,
   [StructureKind.channel]: ChannelHeader.version,
 };

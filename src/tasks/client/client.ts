@@ -1,4 +1,3 @@
-import { AsyncLocalStorage } from "node:async_hooks";
 import { isCallback } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
@@ -30,6 +29,7 @@ import {
   type AllMapOptions,
   checkMap,
   collect,
+  type FailedItem,
   type MapArguments,
   type MapCheck,
   type MapItems,
@@ -38,8 +38,10 @@ import {
   type MapOptions,
   type Mapper,
 } from "./map.ts";
-import { type Items, isCollection, type MapCalls, type MapPool } from "./map-chunks.ts";
-import { type MapSettings, MapStream } from "./map-stream.ts";
+import { type ItemCapture, openSnapshot } from "./map-capture.ts";
+import type { MapPool, MapRequest, MapSettings, MapTarget } from "./map-pool.ts";
+import { type Items, openSource } from "./map-source.ts";
+import { MapStream } from "./map-stream.ts";
 import { OpenStreams } from "./open-streams.ts";
 import { type ArgumentList, captureContext, withContext } from "./propagation.ts";
 import { Shutdown } from "./shutdown.ts";
@@ -49,6 +51,7 @@ import { checkRef } from "./submit-options.ts";
 import {
   type BoundTask,
   type CallOptions,
+  type MapResult,
   type NoGenerator,
   type RefsOfCall,
   type Submitted,
@@ -338,6 +341,7 @@ export abstract class PoolClient implements TaskPool {
     bareResults: BareRef[],
     ended?: Promise<string | undefined>,
     signal?: AbortSignal,
+    read?: (result: ObjectRef) => Promise<unknown>,
   ): Promise<unknown> {
     this.#awaitedCount++;
     try {
@@ -352,9 +356,10 @@ export abstract class PoolClient implements TaskPool {
       }
       // The first of several results is written last, so none is freed while the worker writes it.
       if (Array.isArray(refs)) await this.shutdown.track(store.wait([refs[0]!]), 0);
-      return await store.get(refs as ObjectRef);
+      return await (read?.(refs as ObjectRef) ?? store.get(refs as ObjectRef));
     } catch (error) {
-      throw this.shutdown.failures.note(withReason(error, signal));
+      // A map notes only the error that ends it.
+      throw read === undefined ? this.shutdown.failures.note(withReason(error, signal)) : error;
     } finally {
       this.#awaitedCount--;
       for (const result of bareResults) discard(result);
@@ -378,10 +383,10 @@ export abstract class PoolClient implements TaskPool {
   }
 
   /**
-   * Runs a task, or a method of an actor or a group, on each item and returns the results in order. Items are consumed as
-   * workers become free, so a long source does not fill the store. Items that are refs are resolved. A failure cancels
-   * the remaining calls. The options of `with` apply to each chunk. The option `args` has further arguments, which follow
-   * the item in each call. They are stored once, and read for each item.
+   * Runs a task, or a method of an actor or a group, on each item and returns the results in order. A generator adds each
+   * of its values. Items are consumed as workers become free, so a long source does not fill the store. Items that are refs
+   * are resolved. Without `onError`, a failure cancels the remaining calls. The options of `with` apply to each item. The
+   * option `args` has further arguments, which follow the item in each call. They are stored once, and read for each item.
    *
    * An iterator's items are captured as they are yielded. Those of an array, Set or Map are captured at the call, up to
    * 32 MiB of waiting items. If one beyond that has changed before its turn, the call rejects with InvalidArgumentError.
@@ -390,63 +395,69 @@ export abstract class PoolClient implements TaskPool {
    * InvalidArgumentError.
    * @example `const doubled = await pool.map(double, [1, 2, 3], { chunk: 2 });`
    */
-  map<T, R, A extends unknown[] = [], Given = undefined>(
-    this: MapCheck<R, A, Given>,
+  map<T, R, A extends unknown[] = [], Given = undefined, Batch extends number | undefined = undefined, Item = unknown>(
+    this: MapCheck<A, Given>,
     task: Mapper<T, A, R>,
-    items: NoInfer<MapItems<T>>,
-    options?: MapOptions & MapArguments<A, Given>,
-  ): Promise<Awaited<R>[]>;
+    items: NoInfer<MapItems<T, Batch>> & (Iterable<Item> | AsyncIterable<Item>),
+    options?: MapOptions<NoInfer<FailedItem<Item, Batch>>, Batch> & MapArguments<A, Given>,
+  ): Promise<MapResult<R>[]>;
   async map(task: unknown, items: Items, options?: AllMapOptions): Promise<unknown[]> {
     const { target, settings } = this.#checkMap("map", task, items, options);
-    const stream = this.#startMap(target, items, settings);
-    return await stream.deliver(collect(stream));
+    const open = (captureOf: () => ItemCapture) => MapIterator.streamOf(items) ?? openSnapshot(items, captureOf);
+    return await collect(new MapStream(settings, open, () => this.#poolForMap(target, settings)));
   }
 
   /**
-   * Like `map`, but yields the results. It starts with the loop, captures each item when its turn comes, and stays only a
-   * bounded number of items and bytes ahead of the loop. Leaving the loop closes the source and cancels the running calls,
-   * and so does the first failure. With `refs: true` it can be the source of another map, which then releases each ref.
+   * Like `map`, but yields the results, as `for await (const item of items) yield await task(item)` would. It starts with the
+   * loop, captures each item when its turn comes, and stays only a bounded number of items and bytes ahead. A failure
+   * cancels the later calls, and is thrown after the earlier results. Leaving the loop closes the source and cancels all
+   * calls. With `refs: true` it can be the source of another map, which then releases each ref.
    *
    * @throws InvalidArgumentError; in the loop, the errors of `map`.
    * @example `for await (const doubled of pool.mapIterable(double, [1, 2, 3], { ordered: false })) console.log(doubled);`
    */
-  mapIterable<T, R, A extends unknown[] = [], Given = undefined, Refs extends boolean = false>(
-    this: MapCheck<R, A, Given>,
+  mapIterable<
+    T,
+    R,
+    A extends unknown[] = [],
+    Given = undefined,
+    Refs extends boolean = false,
+    Batch extends number | undefined = undefined,
+    Item = unknown,
+  >(
+    this: MapCheck<A, Given>,
     task: Mapper<T, A, R>,
-    items: NoInfer<MapItems<T>>,
-    options?: MapIterableOptions<Refs> & MapArguments<A, Given>,
-  ): AsyncGenerator<Refs extends true ? ObjectRef<Awaited<R>> : Awaited<R>, void>;
+    items: NoInfer<MapItems<T, Batch>> & (Iterable<Item> | AsyncIterable<Item>),
+    options?: MapIterableOptions<Refs, NoInfer<FailedItem<Item, Batch>>, Batch> & MapArguments<A, Given>,
+  ): AsyncGenerator<Refs extends true ? ObjectRef<MapResult<R>> : MapResult<R>, void>;
   mapIterable(task: unknown, items: Items, options?: AllMapOptions): AsyncGenerator<unknown, void> {
     const { target, settings } = this.#checkMap("mapIterable", task, items, options);
-    // The calls belong to the caller's context, wherever the loop is.
-    const start = AsyncLocalStorage.bind(() => this.#startMap(target, items, settings));
-    const holds = new DisposableStack();
-    holds.use(holdArguments(this.store, settings.args));
-    if (isCollection(items)) holds.use(holdRefs([...(items as Iterable<unknown>)].flat()));
-    return new MapIterator(start, settings.yieldsRefs, holds);
+    const hold = () => {
+      const holds = new DisposableStack();
+      holds.use(holdArguments(this.store, settings.args));
+      if (settings.isCollection) holds.use(holdRefs([...(items as Iterable<unknown>)].flat()));
+      return holds;
+    };
+    const open = () => MapIterator.streamOf(items) ?? openSource(items);
+    return new MapIterator(new MapStream(settings, open, () => this.#poolForMap(target, settings), hold));
   }
 
   #checkMap(method: "map" | "mapIterable", given: unknown, items: Items, options: AllMapOptions | undefined) {
     const bound = (given as { [METHOD]?: BoundMethod } | undefined)?.[METHOD];
     if (bound !== undefined && bound.pool.store.name !== this.store.name)
       throw new InvalidArgumentError(`the actor belongs to another pool`, {}, `call that pool's ${method}`);
-    if (bound?.actor.generators?.includes(bound.method))
-      throw new InvalidArgumentError(
-        `${method} cannot run the generator "${bound.method}"`,
-        {},
-        "call it for each item",
-      );
     const target = bound ?? unbind(given, method, this);
     // Cancelling the caller cancels its subtasks, which stops a map of tasks, but not its calls of actors.
     const caller = bound && currentContext()?.signal;
     const signals = ["task" in target ? target.options.signal : target.limits?.signal];
     if (caller?.aborted === false) signals.push(caller);
-    return { target, settings: checkMap(method, items, options, signals) };
+    const name = "task" in target ? target.task.name : target.method;
+    return { target, settings: checkMap(method, name, items, options, signals) };
   }
 
-  #startMap(target: BoundMethod | TaskWithOptions, items: Items, settings: MapSettings): MapStream {
+  #poolForMap(target: BoundMethod | TaskWithOptions, settings: MapSettings): MapPool {
     const client = "task" in target ? this : (target.pool as PoolClient);
-    if (client !== this) return client.#startMap(target, items, settings);
+    if (client !== this) return client.#poolForMap(target, settings);
     this.#beginCall();
     using stack = new DisposableStack();
     const shared = settings.args.length > 0 && stack.use(pendingOf(this.store).promise() as ObjectRef<unknown[]>);
@@ -456,50 +467,69 @@ export abstract class PoolClient implements TaskPool {
     const calls =
       "task" in target ? this.tasks.forMap(target, settings, extras, stack) : this.#mapMethod(target, settings, extras);
     const holds = stack.move();
-    const pool: MapPool = {
+    return {
       ...calls,
       store: this.store,
+      run: (request, read) => {
+        const results = request.results as BareRef[];
+        const ended = this.isHost ? Promise.withResolvers<string | undefined>() : undefined;
+        try {
+          return this.#valueOf(calls.submit(request, "run", ended?.resolve), results, ended?.promise, undefined, read);
+        } catch (error) {
+          for (const result of results.splice(0)) discard(result);
+          throw error;
+        }
+      },
       flush: () => this.flush(),
       track: work => void this.shutdown.track(work, 0),
-      deliver: wait => this.shutdown.failures.watch(wait),
-      cancel: result => this.cancel(result),
-      abort: results => this.signals.cancel(results.map(wordsOf)),
+      noteFailure: error => this.shutdown.failures.note(error),
+      cancel: (results, isForced) => {
+        if (isForced) this.signals.cancel(results.map(wordsOf));
+        else for (const result of results) this.cancel(result);
+      },
       [Symbol.dispose]: () => holds.dispose(),
     };
-    return new MapStream(pool, items, settings);
   }
 
   #mapMethod(
     { actor, method, limits }: BoundMethod,
     settings: MapSettings,
     extras: Pick<ArgumentList, "shared"> | undefined,
-  ): MapCalls {
+  ): MapTarget {
     const { number, node, isIdempotent, concurrency = 1 } = actor;
     const [context, caller, actorCall] = [captureContext(), currentCaller(), currentContext()?.call];
     const sharedRefs = settings.args.filter(isRef);
-    const base = { name: method, kind: "map" as const, key: keyOf(actor), priority: 0, actor, resultCount: 1 };
+    const runLimit = runLimitOf(limits);
+    const common = runLimit ? { ...extras, ...runLimit } : extras;
+    const isGenerator = actor.generators?.includes(method) === true;
+    const base = { name: method, key: keyOf(actor), priority: 0, actor, resultCount: isGenerator ? 2 : 1 };
+    const submit = (
+      { list, items, signal, results }: MapRequest,
+      kind: "run" | "map",
+      onReply?: MethodCall["onReply"],
+    ) => {
+      this.checkOpen();
+      const pending = pendingRefs(this.store, [...items, ...sharedRefs]);
+      const needs = pending.length === 0 ? undefined : pending.map(ref => refsOf(this.store).borrow(ref));
+      const send = (args: ObjectRef) => {
+        const first = results[1] && refsOf(this.store).borrow(results[1]);
+        this.sendCall(
+          { number, node, isIdempotent },
+          { method, args, needs, result: results[0]!, first, actorCall, caller, onReply },
+        );
+      };
+      const result = () =>
+        isGenerator ? new RefStream(results[0] as never, results[1] as never, this, base.key) : results[0]!;
+      return this.sender.submit({ ...base, kind, results, signal, send }, list, concurrency)?.then(result) ?? result();
+    };
     return {
-      name: method,
       workers: () => concurrency,
-      listOf: items =>
-        withContext(items, context, {
-          ...extras,
-          ...runLimitOf(limits),
-          ...((extras || items.length > 1) && { each: true }),
-        }),
-      submit: (items, list, signal) => {
-        this.checkOpen();
-        const pending = pendingRefs(this.store, items.concat(sharedRefs));
-        const needs = pending.length === 0 ? undefined : pending.map(ref => refsOf(this.store).borrow(ref));
-        const results: ObjectRef[] = [];
-        const send = (args: ObjectRef) =>
-          this.sendCall(
-            { number, node, isIdempotent },
-            { method, args, needs, result: results[0]!, actorCall, caller },
-          );
-        const result = () => results[0]!;
-        return this.sender.submit({ ...base, results, signal, send }, list, concurrency)?.then(result) ?? result();
-      },
+      listOf: (items, packing) => withContext(items, context, packing ? { ...common, ...packing } : common),
+      submit,
+      isNamed: name => name === method || name.endsWith(`.${method}`),
+      isGenerator,
+      allowsChunks: runLimit === undefined && !this.isNode,
+      isSequential: concurrency === 1,
     };
   }
 }

@@ -1,339 +1,327 @@
-import { pause, race, whenAborted } from "../../base/async/race.ts";
+import { AsyncLocalStorage } from "node:async_hooks";
+import { race, whenAborted } from "../../base/async/race.ts";
 import { attempt } from "../../base/attempt.ts";
 import { timeouts } from "../../base/timeouts.ts";
-import { BUFFER_THRESHOLD } from "../../object/object-encoder.ts";
-import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
-import { nextTurn, now, startInterval, startUserTimeout } from "../../runtime/time/clock.ts";
-import { maintenanceOf, refsOf, valuesOf } from "../../store/access.ts";
-import { countAsWait } from "../../store/wait/thread-waits.ts";
-import { bytesHere, errorIn, freeArguments, isPending, isUnfinished } from "../protocol/arguments.ts";
-import { CallError, TaskCancelledError } from "../protocol/errors.ts";
+import { now, startInterval, startUserTimeout } from "../../runtime/time/clock.ts";
+import { maintenanceOf, refsOf } from "../../store/access.ts";
+import { isUnfinished } from "../protocol/arguments.ts";
+import { TaskCancelledError } from "../protocol/errors.ts";
 import { requestedErrors } from "../protocol/failure.ts";
 import { STORE_SHARE } from "../protocol/store-share.ts";
 import { MAP_POLL_MS, MAP_SOURCE_CLOSE_MS } from "../timeouts.ts";
-import { ChunkSink, type Items, isCollection, type MapPool, type SentChunk, sendChunks } from "./map-chunks.ts";
-import { AHEAD_MS, MapWindow } from "./map-window.ts";
+import { type Item, MapCall, type MapJob, type Output } from "./map-call.ts";
+import type { ItemCapture } from "./map-capture.ts";
+import { MapFeeder } from "./map-feeder.ts";
+import type { MapPool, MapSettings } from "./map-pool.ts";
+import { MapQueue } from "./map-queue.ts";
+import type { Source, Step } from "./map-source.ts";
+import { MapWindow } from "./map-window.ts";
 
-/** Validated options of a map. */
-export interface MapSettings {
-  readonly args: readonly unknown[];
-  readonly chunk: number;
-  readonly timeoutMs: number | undefined;
-  readonly signal: AbortSignal | undefined;
-  /** The caller keeps all results, so it gains nothing from an early one, and its source may be copied whole. */
-  readonly isCollected: boolean;
-  readonly isOrdered: boolean;
-  readonly yieldsRefs: boolean;
-  /** The items are refs that only this map has. */
-  readonly ownsItems: boolean;
-}
+/** The positions after which `#end` keeps no calls, and all of them. */
+const [NONE, ALL] = [-1, Infinity];
 
-interface RunningChunk {
-  readonly number: number;
-  /** The position of its first item in the source. */
-  readonly index: number;
-  readonly count: number;
-  readonly result: ObjectRef;
-  /** The items that it owns, and their size. */
-  readonly inputs: readonly ObjectRef[];
-  readonly inputBytes: number;
-}
+const errorStep = (value: unknown, ack?: Step["ack"]): Step => ({ value, isError: true, ack });
 
-export interface FinishedChunk {
-  readonly number: number;
-  readonly values: unknown[];
-  readonly bytes: number;
-}
-
-/** The reason with which a map stops when its reader leaves, or has all results. */
-const CLOSED = Symbol("closed");
-
-/** Sends the items of a source as far ahead of its reader as `MapWindow` allows, and reads the results as they finish. */
-export class MapStream {
-  /** True if the caller's timeout or signal has stopped the map, which does not tolerate tasks that ignore that. */
-  isAborted = false;
-  /** Every wait of the caller goes through this. */
-  readonly deliver: MapPool["deliver"];
-  readonly #pool: MapPool;
+/**
+ * Sends the items of a source as far ahead of its reader as `MapWindow` allows. It is a source itself, for the next stage.
+ *
+ * Whatever stops a map, it ends in one way: `#end` cuts off the calls after some position, and the reader gets the results
+ * up to there, followed by the error if there is one.
+ */
+export class MapStream implements Source {
+  readonly ownsRefs: boolean;
   readonly #settings: MapSettings;
-  readonly #stopped = new AbortController();
+  readonly #source: Source;
+  readonly #queue: MapQueue;
+  #start: (() => void) | undefined;
+  #job: MapJob | undefined;
+  #feeder: MapFeeder | undefined;
+  #callCount = 0;
+  #lastRun: Promise<unknown> | undefined;
+  /** Set once no further call will be added. */
+  #ending: { error: Step | undefined } | undefined;
+  /** Disposed of once no call runs any more. */
   readonly #cleanUp = new DisposableStack();
-  readonly #window: MapWindow;
-  readonly #sink: ChunkSink;
-  /** Settles when the source has ended, or has been closed. */
-  readonly #sent: Promise<void>;
-  readonly #mayOvertake: boolean;
-  readonly #running = new Set<RunningChunk>();
-  /** Those among them that had pending items at the last check, with these items. */
-  readonly #blocked = new Map<RunningChunk, readonly unknown[]>();
-  /** Those that were submitted in this turn, and are not watched yet. */
-  #unwatched: RunningChunk[] = [];
-  /** In an ordered map, the chunks that have finished before an earlier one, by number. */
-  readonly #early = new Map<number, FinishedChunk>();
-  readonly #ready: FinishedChunk[] = [];
-  readonly #counts = { submitted: 0, ordered: 0 };
-  #viewBytesLeft: number;
-  #hasAllItems = false;
-  #hasThrown = false;
-  /** Set while the source waits for room, and while the reader waits for a result. */
-  #room: PromiseWithResolvers<void> | undefined;
-  #more: PromiseWithResolvers<void> | undefined;
+  /** Aborted once the reader will get no further results. */
+  readonly #discarded = new AbortController();
+  #closed: Promise<unknown> | undefined;
+  #isPulling = false;
+  /** What waits: the source and calls for room, and the reader for a result. */
+  #onRoom: (() => void) | undefined;
+  readonly #paused = new Map<MapCall, () => void>();
+  #onOutput: (() => void) | undefined;
+  /** Set while a read waits. Later ones wait behind it, so that they settle in order. */
+  #reading: Promise<unknown> | undefined;
   /** Set while closing the pool waits for the reader. */
   #endReading: (() => void) | undefined;
   #readAt = 0;
 
-  constructor(pool: MapPool, items: Items, settings: MapSettings) {
-    const { chunk, timeoutMs, signal, isCollected } = settings;
-    this.#pool = pool;
-    this.deliver = pool.deliver;
+  /** `connect` is called at the first read. `holds` is disposed of once the calls have ended. */
+  constructor(
+    settings: MapSettings,
+    open: (captureOf: () => ItemCapture) => Source,
+    connect: () => MapPool,
+    holds?: () => Disposable,
+  ) {
+    this.ownsRefs = settings.yieldsRefs;
     this.#settings = settings;
+    this.#queue = new MapQueue(settings);
+    this.#source = open(() => this.#feeder!.capture);
+    this.#cleanUp.use(holds?.());
+    // The calls belong to the caller's context, wherever the loop is.
+    this.#start = AsyncLocalStorage.bind(() => void this.#feed(connect));
+    const { signal } = settings;
+    const onAbort = () => this.#abort("its signal was aborted", signal);
+    if (signal?.aborted) onAbort();
+    else if (signal !== undefined) whenAborted(this.#discarded.signal, whenAborted(signal, onAbort));
+  }
+
+  /** Returns the next `Output`, or the error that ends the map. Never rejects. */
+  read(): Step | undefined | Promise<Step | undefined> {
+    this.#start?.();
+    this.#noteReader();
+    const next = this.#queue.peek();
+    if (this.#reading === undefined && next !== undefined && !next.isError) return this.#take();
+    const read = this.#reading?.then(() => this.#readLater()) ?? this.#readLater();
+    this.#reading = read;
+    void read.then(() => {
+      if (this.#reading === read) this.#reading = undefined;
+    });
+    return read;
+  }
+
+  async #readLater(): Promise<Step | undefined> {
+    while (this.#ending === undefined || this.#queue.held > 0) {
+      const output = this.#queue.peek() && this.#take();
+      if (output === undefined) await new Promise<void>(resolve => (this.#onOutput = resolve));
+      else if (output.failed === undefined) return output;
+      else await this.#skip(output, output.failed);
+      this.#readAt = now();
+    }
+    const { error } = this.#ending;
+    this.#ending.error = undefined;
+    if (error !== undefined) this.#job?.pool.noteFailure(error.value);
+    return error;
+  }
+
+  #take(): Output {
+    const output = this.#queue.take();
+    this.#onChange();
+    return output;
+  }
+
+  async #skip({ value: error, ack }: Output, { value, holds }: Item): Promise<void> {
+    using _ = holds;
+    const { signal } = this.#discarded;
+    try {
+      await race(this.#settings.onError!(error as never, value as never), { signal });
+      ack?.();
+    } catch (thrown) {
+      if (!signal.aborted) this.#discard(errorStep(thrown, ack));
+    }
+  }
+
+  halt(): void {
+    this.#discard(undefined);
+  }
+
+  /** Stops the map, and closes its source. @throws (rejects) what the source throws as it closes, once */
+  close(): Promise<unknown> {
+    this.#discard(undefined);
+    return this.#closed?.catch(ignore) ?? this.#closeSource();
+  }
+
+  isStalled(): boolean {
+    return this.#queue.held === 0 && this.#source.isStalled?.() === true;
+  }
+
+  #closeSource(): Promise<unknown> {
+    const closed = Promise.try(() => this.#source.close());
+    // A generator cannot close while it waits for its next item, which may never come.
+    this.#closed = race(closed, { timeoutMs: this.#isPulling ? MAP_SOURCE_CLOSE_MS : Infinity });
+    return this.#closed;
+  }
+
+  #abort(why: string, signal?: AbortSignal): void {
+    const { name: task } = this.#settings;
+    const message = `map of task "${task}" was cancelled: ${why}`;
+    const error = new TaskCancelledError(message, { task, pid: 0 }, signal?.reason);
+    if (signal !== undefined) requestedErrors.add(error);
+    this.#discard(errorStep(error), true);
+    this.#closeSource().catch(ignore);
+    // The reader gets this error without waiting for the source.
+    this.#closed = Promise.resolve();
+  }
+
+  // Ends the map at once, without the results that the reader has not taken.
+  #discard(error: Step | undefined, isForced = false): void {
+    this.#discarded.abort();
+    this.#queue.clear();
+    this.#end(error, NONE, isForced);
+  }
+
+  /** `isForced`: the workers of tasks that ignore their cancellation are killed. */
+  #end(error: Step | undefined, lastKept: number, isForced = false): void {
+    this.#ending = { error };
+    this.#start = undefined;
+    const [pool, results] = [this.#job?.pool, this.#queue.cutAfter(lastKept)];
+    // This fails only if the store is unusable, which its other users find out too.
+    if (pool?.store.closed === false && results.length > 0) attempt(() => pool.cancel(results, isForced));
+    this.#feeder?.drop();
+    this.#source.halt?.();
+    this.#onChange();
+  }
+
+  async #feed(connect: () => MapPool): Promise<void> {
+    this.#start = undefined;
+    const source = this.#source;
+    let error: Step | undefined;
+    try {
+      const feeder = this.#connect(connect());
+      while (this.#ending === undefined) {
+        if (!this.#admits(false)) {
+          feeder.beforeWait(false);
+          await new Promise<void>(resolve => (this.#onRoom = resolve));
+          continue;
+        }
+        let step = source.read();
+        if (step instanceof Promise) {
+          feeder.beforeWait(true);
+          this.#isPulling = true;
+          step = await step;
+          this.#isPulling = false;
+        }
+        if (step?.isError) error = step;
+        if (step === undefined || step.isError) break;
+        if (this.#ending === undefined) feeder.add(step);
+        else feeder.drop(step);
+      }
+    } catch (thrown) {
+      this.#isPulling = false;
+      error = errorStep(thrown);
+    }
+    if (this.#ending === undefined) this.#feeder?.flush();
+    if (this.#ending === undefined) this.#end(error, error && this.#settings.isCollected ? NONE : ALL);
+  }
+
+  #connect(pool: MapPool): MapFeeder {
+    const settings = this.#settings;
+    const { timeoutMs } = settings;
+    const stopped = new AbortController();
     this.#cleanUp.use(pool);
+    this.#cleanUp.defer(() => stopped.abort());
     const stats = pool.store.stats();
     const freeBytes = stats.capacity - stats.used;
-    this.#viewBytesLeft = freeBytes * STORE_SHARE;
-    this.#window = new MapWindow(pool, stats, !isCollected);
-    // An iterator may start the work of each ref as it yields it, so pulling ahead of pending ones could fill the store.
-    this.#mayOvertake = isCollection(items);
-    this.#sink = new ChunkSink(pool, this.#stopped.signal, freeBytes, this.#add.bind(this));
-    const onAbort = () => this.cancel("its signal was aborted", true);
-    if (signal?.aborted) onAbort();
-    else if (signal !== undefined) this.#cleanUp.defer(whenAborted(signal, onAbort));
-    if (timeoutMs !== undefined && !this.isAborted) {
-      const timer = startUserTimeout(() => this.cancel(`it took longer than ${timeoutMs} ms`, false), timeoutMs);
+    this.#job = {
+      pool,
+      settings,
+      window: new MapWindow(pool, this.#queue, stats, !settings.isCollected),
+      stopped: stopped.signal,
+      controller: new AbortController(),
+      viewBytesLeft: freeBytes * STORE_SHARE,
+      emit: output => {
+        this.#queue.emit(output);
+        this.#wakeReader();
+      },
+      roomFor: call => (this.#mayGoOn(call) ? undefined : new Promise(resolve => this.#paused.set(call, resolve))),
+      fail: (call, error) => {
+        // In this order, or the results of the next call would be due.
+        this.#end(error, settings.isOrdered ? call.number : NONE);
+        this.#finish(call);
+      },
+    };
+    if (timeoutMs !== undefined) {
+      const timer = startUserTimeout(() => this.#abort(`it took longer than ${timeoutMs} ms`), timeoutMs);
       this.#cleanUp.defer(() => timer.cancel());
     }
-    this.#sent = Promise.try(sendChunks, items, chunk, this.#sink, isCollected);
-    const onEnd = () => {
-      this.#hasAllItems = true;
-      this.#onChange();
-    };
-    this.#sent.then(onEnd, error => this.#stop(error));
+    this.#feeder = new MapFeeder(this.#job, this.#source, freeBytes, (items, run) => this.#add(items, run));
+    return this.#feeder;
   }
 
-  /** Returns the next chunk if it is ready. */
-  take(): FinishedChunk | undefined {
-    const chunk = this.#ready.shift();
-    this.#noteReader();
-    if (chunk === undefined) return undefined;
-    this.#window.resultBytes -= chunk.bytes;
+  #add(items: readonly Item[], run: (call: MapCall) => Promise<unknown>): void {
+    const call = new MapCall(this.#job!, this.#callCount++, items);
+    if (this.#ending !== undefined) return void call.release();
+    this.#queue.add(call);
+    // An iterator may start the work of each ref as it yields it, so pulling ahead of pending ones could fill the store.
+    if (this.#settings.isCollection && this.#isBlocked(call)) this.#queue.blocked.add(call);
+    const ran = this.#lastRun === undefined ? run(call) : this.#runAfter(this.#lastRun, call, run);
+    const finished = ran.catch(error => call.fail(items[0]!, error)).then(this.#finish.bind(this, call));
+    if (this.#feeder!.isSequential) this.#lastRun = finished;
+  }
+
+  async #runAfter(last: Promise<unknown>, call: MapCall, run: (call: MapCall) => Promise<unknown>): Promise<void> {
+    await last;
+    if (call.state === "running") await run(call);
+  }
+
+  #finish(call: MapCall): void {
+    call.release();
+    if (call.state !== "running") return;
+    this.#job!.window.onFinished(call.bytes);
+    this.#queue.finish(call);
     this.#onChange();
-    return chunk;
   }
 
-  /** Waits until `take` may have a chunk. Resolves to false at the end. @throws (rejects) the first failure, once */
-  async waitForMore(): Promise<boolean> {
-    const { signal } = this.#stopped;
-    if (!signal.aborted) {
-      this.#more ??= Promise.withResolvers();
-      await this.#more.promise;
-      this.#readAt = now();
-      return true;
+  #isBlocked({ items }: MapCall): boolean {
+    return items[0]!.refs.some(ref => isUnfinished(this.#job!.pool.store, ref));
+  }
+
+  #admits(isPaused: boolean): boolean {
+    const { blocked } = this.#queue;
+    if (blocked.size > 0) for (const call of blocked) if (!this.#isBlocked(call)) blocked.delete(call);
+    return this.#job!.window.admits(isPaused);
+  }
+
+  // The call that the reader waits for goes on even without room, which the later ones may have used up.
+  #mayGoOn(call: MapCall): boolean {
+    return call.state !== "running" || this.#job!.window.hasRoom || (call.unread === 0 && this.#queue.isDue(call));
+  }
+
+  #wakeReader(): void {
+    if (this.#queue.peek() === undefined && (this.#ending === undefined || this.#queue.held > 0)) return;
+    this.#onOutput?.();
+    this.#onOutput = undefined;
+  }
+
+  #onChange(): void {
+    if (this.#ending !== undefined && this.#queue.running === 0) {
+      this.#cleanUp.dispose();
+      this.#endReading?.();
     }
-    if (signal.reason === CLOSED || this.#hasThrown) return false;
-    this.#hasThrown = true;
-    if (!this.isAborted) await this.#awaitSource().catch(ignore);
-    throw signal.reason;
-  }
-
-  /** Stops for a reader that leaves. @throws (rejects) what the source throws as it closes */
-  async close(): Promise<void> {
-    const wasRunning = !this.#stopped.signal.aborted;
-    this.#hasThrown = true;
-    this.#stop(CLOSED);
-    this.#drop(this.#ready.splice(0));
-    if (wasRunning) await this.#awaitSource();
-  }
-
-  /** Stops at once, and fails the reader. */
-  cancel(why: string, isRequested: boolean): void {
-    if (this.#stopped.signal.aborted) return;
-    const { name: task } = this.#pool;
-    const error = new TaskCancelledError(`map of task "${task}" was cancelled: ${why}`, { task, pid: 0 });
-    if (isRequested) requestedErrors.add(error);
-    this.isAborted = true;
-    this.#stop(error);
-    this.#drop(this.#ready.splice(0));
-  }
-
-  // A generator cannot close while it waits for its next item, which may never come.
-  async #awaitSource(): Promise<void> {
-    const closed = this.#sent.catch(ignore).then(() => this.#sink.closing);
-    await race(closed, { timeoutMs: this.#sink.isPulling ? MAP_SOURCE_CLOSE_MS : Infinity });
-  }
-
-  #stop(reason: unknown): void {
-    if (this.#stopped.signal.aborted) return;
-    this.#stopped.abort(reason);
-    // Cancel the newest call first. Cancelling the oldest would free a worker to start the next one.
-    this.#cancelCalls([...this.#running].reverse());
-    this.#drop(this.#early.values());
-    for (const collection of [this.#running, this.#blocked, this.#early]) collection.clear();
-    this.#sink.close();
-    this.#cleanUp.dispose();
-    this.#room?.reject(this.#stopped.signal.reason);
-    this.#more?.resolve();
-    this.#room = this.#more = undefined;
-    this.#endReading?.();
-  }
-
-  #cancelCalls(chunks: readonly RunningChunk[]): void {
-    const { store } = this.#pool;
-    if (store.closed) return;
-    const results = chunks.map(({ result }) => result);
-    // This fails only if the store is unusable, which its other users find out too.
-    attempt(() => {
-      if (this.isAborted) this.#pool.abort(results);
-      else for (const result of results) this.#pool.cancel(result);
-      for (const result of results) if (!isPending(store, result)) result[Symbol.dispose]();
-      for (const chunk of chunks) this.#releaseInputs(chunk);
-    });
-  }
-
-  #drop(chunks: Iterable<FinishedChunk>): void {
-    if (this.#settings.yieldsRefs) for (const { values } of chunks) (values[0] as ObjectRef)[Symbol.dispose]();
-  }
-
-  #releaseInputs({ inputs, inputBytes }: RunningChunk): void {
-    const { store } = this.#pool;
-    this.#window.inputBytes -= inputBytes;
-    for (const input of inputs) {
-      // The worker's own ref would last until its next garbage collection. A cluster may need the object for recomputing.
-      if (!refsOf(store).isNode) freeArguments(store, input);
-      input[Symbol.dispose]();
-    }
+    if (this.#onOutput !== undefined) this.#wakeReader();
+    if (this.#paused.size > 0)
+      for (const [call, resume] of this.#paused) if (this.#mayGoOn(call) && this.#paused.delete(call)) resume();
+    // If the store is unusable, the source finds that out once it resumes.
+    if (this.#onRoom === undefined || (this.#ending === undefined && attempt(() => this.#admits(true)) === false))
+      return;
+    this.#onRoom();
+    this.#onRoom = undefined;
   }
 
   // Closing the pool waits for a reader. One that has dropped its iterator never says so, but stops asking for results.
   #noteReader(): void {
     this.#readAt = now();
-    if (this.#endReading !== undefined || this.#stopped.signal.aborted) return;
+    if (this.#endReading !== undefined || this.#cleanUp.disposed) return;
     const { promise, resolve } = Promise.withResolvers<void>();
-    const check = () => {
-      if (this.#more === undefined && now() - this.#readAt > timeouts.idleReaderMs) this.#endReading?.();
-      // The window also widens without a finished call, if a node joins or the store gets space.
-      Promise.try(() => this.#onChange()).catch(error => this.#stop(error));
-    };
-    const timer = startInterval(check, MAP_POLL_MS.max).unref();
+    const timer = startInterval(() => this.#poll(), MAP_POLL_MS.max).unref();
     this.#endReading = () => {
       this.#endReading = undefined;
       timer.cancel();
       resolve();
     };
-    this.#pool.track(promise);
+    this.#job!.pool.track(promise);
   }
 
-  // Adds a submitted chunk. Returns a promise if the next one must wait.
-  #add(result: ObjectRef, { items, index, bytes }: SentChunk): Promise<void> | undefined {
-    const inputs = this.#settings.ownsItems ? (items as ObjectRef[]) : [];
-    const inputBytes = inputs.reduce((sum, input) => sum + bytesHere(this.#pool.store, input), 0);
-    const chunk = { number: this.#counts.submitted++, index, count: items.length, result, inputs, inputBytes };
-    // The submission may have been waiting for space when the map stopped.
-    if (this.#stopped.signal.aborted) this.#cancelCalls([chunk]);
-    this.#stopped.signal.throwIfAborted();
-    this.#running.add(chunk);
-    this.#window.inputBytes += inputBytes;
-    this.#window.argumentBytes = bytes;
-    if (this.#mayOvertake && items.some(this.#isPending)) this.#blocked.set(chunk, items.filter(this.#isPending));
-    if (this.#unwatched.push(chunk) === 1) this.#watchNew().catch(error => this.#stop(error));
-    if (this.#admits(false)) return undefined;
-    this.#room = Promise.withResolvers();
-    return this.#room.promise;
-  }
-
-  readonly #isPending = (item: unknown): boolean => isRef(item) && isUnfinished(this.#pool.store, item);
-
-  #admits(isPaused: boolean): boolean {
-    for (const [chunk, items] of this.#blocked) if (!items.some(this.#isPending)) this.#blocked.delete(chunk);
-    const [running, blocked] = [this.#running.size, this.#blocked.size];
-    return this.#window.admits({ running, blocked, ready: this.#ready.length, early: this.#early.size }, isPaused);
-  }
-
-  #onChange(): void {
-    if (this.#hasAllItems && this.#running.size === 0) this.#stop(CLOSED);
-    if (this.#ready.length > 0) {
-      this.#more?.resolve();
-      this.#more = undefined;
-    }
-    if (this.#room === undefined || !this.#admits(true)) return;
-    this.#room.resolve();
-    this.#room = undefined;
-  }
-
-  // The chunks of each turn share a wait, so a new chunk never has to interrupt one.
-  async #watchNew(): Promise<void> {
-    await nextTurn();
-    const chunks = new Map(this.#unwatched.splice(0).map(chunk => [chunk.result, chunk]));
-    while (chunks.size > 0 && !this.#stopped.signal.aborted) {
-      const finished = await this.#awaitSome([...chunks.keys()]);
-      if (finished.length > 0) this.#window.onFinished(finished.length);
-      for (const result of finished) {
-        const chunk = chunks.get(result)!;
-        chunks.delete(result);
-        if (!this.#finishNow(chunk)) await this.#finishLater(chunk);
-      }
-      this.#onChange();
-    }
-  }
-
-  async #awaitSome(results: ObjectRef[]): Promise<ObjectRef[]> {
-    const { store } = this.#pool;
-    const { signal } = this.#stopped;
-    // Waiting for the result of another node would fetch it, although only the next stage needs it.
-    if (this.#settings.yieldsRefs && refsOf(store).isNode) {
-      for (let ms = MAP_POLL_MS.initial; results.every(this.#isPending) && !signal.aborted; ms *= 1.1) {
-        // Unlike a wait, a poll would not notice that the server has died.
-        if (ms > MAP_POLL_MS.max) maintenanceOf(store).reap();
-        await countAsWait(pause(Math.min(ms, MAP_POLL_MS.max), signal));
-      }
-      return results.filter(result => !this.#isPending(result));
-    }
-    const batchSize = Math.min(results.length, this.#window.batchSize);
-    if (batchSize > 1) await store.wait([results[batchSize - 1]!], { signal, timeout: AHEAD_MS });
-    return (await store.wait(results, { signal, count: 1 })).ready;
-  }
-
-  // Returns false if the result needs an asynchronous read, which also reports any error.
-  #finishNow(chunk: RunningChunk): boolean {
-    const { store } = this.#pool;
-    const { result } = chunk;
-    if (this.#settings.yieldsRefs) {
-      const isValue = isPending(store, result) || (store.contains(result) && errorIn(store, result) === undefined);
-      if (isValue) this.#finish(chunk, result, bytesHere(store, result));
-      return isValue;
-    }
-    const small = attempt(() => valuesOf(store).resolver.peekSmall(result));
-    if (small !== undefined) this.#finish(chunk, small.value, 0);
-    return small !== undefined;
-  }
-
-  async #finishLater(chunk: RunningChunk): Promise<void> {
-    const { store } = this.#pool;
-    const { result } = chunk;
-    const bytes = bytesHere(store, result);
-    // The reader may keep its results. Once the share for views is spent they are copies, so that the store cannot fill.
-    if (bytes >= BUFFER_THRESHOLD) this.#viewBytesLeft -= bytes;
-    const isCopied = bytes >= BUFFER_THRESHOLD && this.#viewBytesLeft < 0;
-    try {
-      const copy = isCopied ? attempt(() => valuesOf(store).resolver.copyOf(result)) : undefined;
-      const value = copy ?? (await store.get(result, { signal: this.#stopped.signal }));
-      this.#finish(chunk, this.#settings.yieldsRefs ? result : value, bytes);
-    } catch (error) {
-      // The worker knows only the position within the chunk.
-      throw error instanceof CallError ? Object.assign(error, { index: chunk.index + (error.index ?? 0) }) : error;
-    }
-  }
-
-  #finish(chunk: RunningChunk, value: unknown, bytes: number): void {
-    if (!this.#running.delete(chunk)) return;
-    this.#blocked.delete(chunk);
-    if (!this.#settings.yieldsRefs) chunk.result[Symbol.dispose]();
-    this.#releaseInputs(chunk);
-    this.#window.onResult(bytes);
-    const finished = { number: chunk.number, values: chunk.count === 1 ? [value] : (value as unknown[]), bytes };
-    if (!this.#settings.isOrdered) return void this.#ready.push(finished);
-    this.#early.set(chunk.number, finished);
-    for (const counts = this.#counts; this.#early.has(counts.ordered); this.#early.delete(counts.ordered++))
-      this.#ready.push(this.#early.get(counts.ordered)!);
+  #poll(): void {
+    const { store } = this.#job!.pool;
+    if (this.#reading === undefined && now() - this.#readAt > timeouts.idleReaderMs) this.#endReading?.();
+    attempt(() => {
+      // Unlike a wait, polling for results would not notice that the server has died.
+      if (this.ownsRefs && refsOf(store).isNode) maintenanceOf(store).reap();
+      if (this.#isPulling) this.#feeder!.beforeWait(true);
+    });
+    // The window also widens without a finished call, if a node joins or the store gets space.
+    this.#onChange();
   }
 }

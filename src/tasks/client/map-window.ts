@@ -1,102 +1,101 @@
 import { now } from "../../runtime/time/clock.ts";
+import { MAX_AHEAD } from "../protocol/pacing.ts";
 import { STORE_SHARE } from "../protocol/store-share.ts";
-import type { MapPool } from "./map-chunks.ts";
+import type { MapPool } from "./map-pool.ts";
 
-/** Bounds on the chunks per worker that are running or unread. Within them, a map aims to keep `AHEAD_MS` of work queued. */
 const MIN_AHEAD = 2;
-const MAX_AHEAD = 64;
-export const AHEAD_MS = 10;
+const AHEAD_MS = 10;
 /** Arguments per worker that a map writes in advance. More would leave the CPU's cache before a worker reads them. */
 const AHEAD_BYTES = 3 * 2 ** 20;
 /** Upper estimate of how fast tasks write results. Used to queue no more work than the store has room for. */
 const BYTES_PER_MS = 2 ** 26;
-/** The weight that the estimates of time and size keep with each finished chunk. */
+/** The weight that the estimates of time and size keep with each finished call. */
 const DECAY = 0.9;
+/** The unread values of generators, per worker. */
+const MAX_VALUES = 256;
 
-/** The chunks of a map that have been submitted, and not yet taken by its reader. */
+/** The calls of a map that have been sent, and whose results its reader has not taken. */
 export interface Load {
+  readonly held: number;
+  /** Those that have not finished. */
   readonly running: number;
-  /** Those of the running ones that wait for an item, and so occupy no worker. */
-  readonly blocked: number;
-  /** Finished, and waiting for the reader. */
-  readonly ready: number;
-  /** Finished, and waiting for an earlier chunk. */
-  readonly early: number;
+  /** Those that wait for others: for a pending item, or with their results for an earlier call. */
+  readonly stalled: number;
+  /** The size of the results that the reader has not taken. */
+  readonly resultBytes: number;
 }
 
-/** Decides when a map may take another item from its source. */
+/** Decides when a map may send another call: while its calls are within three limits, on work, count and bytes. */
 export class MapWindow {
-  /** The size of the results that the reader has not taken. */
-  resultBytes = 0;
-  /** The size of the objects that an earlier stage has handed to the running chunks. */
+  /** The size of the objects that an earlier stage has handed to the running calls. */
   inputBytes = 0;
-  /** What the caller has written for the last chunk. */
+  /** What the caller has written for the last call, or Infinity if that had to wait. */
   argumentBytes = 0;
   readonly #pool: MapPool;
+  readonly #load: Load;
   readonly #aheadMs: number;
   readonly #budget: number;
-  readonly #reserve: number;
-  /** The largest of the recent results. Undefined until there is one. */
-  #expectedBytes: number | undefined;
+  /** The largest of the recent results. Infinite until there is one. */
+  #expectedBytes: number;
   readonly #holdsResults: boolean;
   #meanMs = AHEAD_MS;
   #finishedAt = now();
 
   /** Without `holdsResults`, the reader takes each result at once, so their size limits nothing. */
-  constructor(pool: MapPool, { capacity, used }: { capacity: number; used: number }, holdsResults: boolean) {
+  constructor(
+    pool: MapPool,
+    load: Load,
+    { capacity, used }: { capacity: number; used: number },
+    holdsResults: boolean,
+  ) {
     this.#pool = pool;
+    this.#load = load;
     this.#holdsResults = holdsResults;
-    this.#expectedBytes = holdsResults ? undefined : 0;
+    this.#expectedBytes = holdsResults ? Infinity : 0;
     this.#aheadMs = Math.min(AHEAD_MS, (capacity - used) / BYTES_PER_MS);
-    this.#reserve = STORE_SHARE * capacity;
     // A store that looks full may be full of evictable objects.
-    this.#budget = STORE_SHARE * Math.max(capacity - used, this.#reserve);
+    this.#budget = STORE_SHARE * Math.max(capacity - used, STORE_SHARE * capacity);
   }
 
   get #workers(): number {
     return Math.max(1, this.#pool.workers());
   }
 
-  get #ahead(): number {
-    return Math.min(this.#workers * MAX_AHEAD, this.#aheadMs / this.#meanMs);
+  /** What a generator's value counts at least, so that the limit on bytes also bounds their number. */
+  get minValueBytes(): number {
+    return Math.ceil(this.#budget / (MAX_VALUES * this.#workers));
   }
 
-  get #cachedChunks(): number {
-    return (this.#workers * AHEAD_BYTES) / this.argumentBytes;
+  /** Whether a running call may add to the results that the reader cannot take yet. */
+  get hasRoom(): boolean {
+    return this.#load.resultBytes <= this.#budget;
   }
 
-  /** How many chunks to handle per wake-up. With short chunks, one for each would take CPU time from the workers. */
-  get batchSize(): number {
-    const ahead = this.#ahead;
-    return ahead > this.#workers * MIN_AHEAD && ahead <= this.#cachedChunks ? Math.ceil(ahead / 2) : 1;
-  }
-
-  /** `isPaused`: the source has been waiting, and resumes only when there is room for a batch. */
-  admits({ running, blocked, ready, early }: Load, isPaused: boolean): boolean {
+  /** `isPaused`: the source has been waiting, and resumes only once several calls fit, which are then sent together. */
+  admits(isPaused: boolean): boolean {
+    const { held, running, stalled, resultBytes } = this.#load;
+    if (held === 0) return true;
     const workers = this.#workers;
-    const [total, active] = [running + ready + early, running - blocked];
-    if (total === 0) return true;
-    if (total >= workers * MAX_AHEAD) return false;
-    if (this.#expectedBytes === undefined) return active < workers;
-    const ahead = Math.min(this.#ahead / (isPaused ? 2 : 1), this.#cachedChunks);
-    if (active + ready >= Math.max(workers * MIN_AHEAD, ahead)) return false;
+    const ahead = Math.min(this.#aheadMs / this.#meanMs, workers * MAX_AHEAD) / (isPaused ? 2 : 1);
+    const limit = Math.max(workers * MIN_AHEAD, Math.min(ahead, (workers * AHEAD_BYTES) / this.argumentBytes));
+    if (held >= workers * MAX_AHEAD || held - stalled >= limit || !this.hasRoom) return false;
+    // A generator that pauses keeps its worker, so a queued one would need an extra process.
+    if (this.#pool.isGenerator) return running < workers;
     const expected = (running + 1) * this.#expectedBytes;
-    if (this.resultBytes + this.inputBytes + expected <= this.#budget) return true;
+    if (resultBytes + this.inputBytes + expected <= this.#budget) return true;
     // Beyond its share, a map only keeps the workers busy, and only while the store has room to spare.
-    if (active >= workers || this.resultBytes > this.#budget) return false;
+    if (Math.min(running, held - stalled) >= workers) return false;
+    if (expected === Infinity) return true;
     const { capacity, used } = this.#pool.store.stats();
-    return expected + this.#reserve <= capacity - used;
+    return expected <= (1 - STORE_SHARE) * capacity - used;
   }
 
-  /** Records that `count` chunks were found finished at once. */
-  onFinished(count: number): void {
+  /** Records that a call has finished, whose results had `bytes`. */
+  onFinished(bytes: number): void {
     const time = now();
-    this.#meanMs += ((time - this.#finishedAt) / count - this.#meanMs) * (1 - DECAY ** count);
+    this.#meanMs += (time - this.#finishedAt - this.#meanMs) * (1 - DECAY);
     this.#finishedAt = time;
-  }
-
-  onResult(bytes: number): void {
-    this.resultBytes += bytes;
-    if (this.#holdsResults) this.#expectedBytes = Math.max(bytes, DECAY * (this.#expectedBytes ?? 0));
+    if (!this.#holdsResults) return;
+    this.#expectedBytes = this.#expectedBytes === Infinity ? bytes : Math.max(bytes, DECAY * this.#expectedBytes);
   }
 }

@@ -4,6 +4,7 @@ import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
+import type { PackedList } from "../protocol/map-items.ts";
 import { type TaskContext, taskContext } from "./context.ts";
 
 /** Carries one kind of context into tasks and actor calls. See `propagateContext`. */
@@ -25,17 +26,16 @@ export type Captured = readonly (readonly [name: string, value: unknown])[];
  * A stored argument list. As a property of the list, the context reaches retries and other nodes without the hosts
  * knowing of it.
  */
-export type ArgumentList = readonly unknown[] & {
-  readonly context?: Captured;
-  /** The `args` of a `map`, which follow each item. */
-  readonly shared?: ObjectRef<unknown[]>;
-  /** Set for an actor's call that is a chunk of a map. See `NamedTask`. */
-  readonly each?: true;
-  /** Set for a call with `returns: 1`, which the number of its results doesn't tell from a plain one. */
-  readonly returns?: 1;
-  /** How long an actor's call may run, without its time in a queue or its pauses for a reader. */
-  readonly timeoutMs?: number;
-};
+export type ArgumentList = readonly unknown[] &
+  PackedList & {
+    readonly context?: Captured;
+    /** The `args` of a `map`, which follow each item. */
+    readonly shared?: ObjectRef<unknown[]>;
+    /** Set for a call with `returns: 1`, which the number of its results doesn't tell from a plain one. */
+    readonly returns?: 1;
+    /** How long an actor's call may run, without its time in a queue or its pauses for a reader. */
+    readonly timeoutMs?: number;
+  };
 
 const propagators = keptAcrossReloads("propagators", () => new Map<string, ContextPropagator>());
 

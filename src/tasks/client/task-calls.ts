@@ -4,19 +4,19 @@ import type { BareRef } from "../../object/bare-ref.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { attachmentOf, refsOf, valuesOf } from "../../store/access.ts";
 import { isPending, type ListSource } from "../protocol/arguments.ts";
+import type { PackedList } from "../protocol/map-items.ts";
 import type { JobOptions } from "../protocol/messages.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import type { CallSender } from "./call-sender.ts";
 import type { OpenPool } from "./current.ts";
 import type { CallRequest } from "./deferred-calls.ts";
-import type { MapCalls } from "./map-chunks.ts";
-import type { MapSettings } from "./map-stream.ts";
+import type { MapSettings, MapTarget } from "./map-pool.ts";
 import { type ArgumentList, captureContext, withContext } from "./propagation.ts";
 import { SentFunctions } from "./sent-functions.ts";
 import type { Shutdown } from "./shutdown.ts";
 import type { Canceller, Signals } from "./signals.ts";
 import { RefStream, type StreamCell, withoutValues } from "./stream.ts";
-import { jobOptionsOf } from "./submit-options.ts";
+import { jobOptionsOf, normalizeTimeout } from "./submit-options.ts";
 import { type CallOptions, isGenerator, type RefsOfCall, type Task, type TaskWithOptions } from "./task.ts";
 
 /** What the host needs to know about a call's arguments. */
@@ -33,11 +33,12 @@ interface Submission {
   readonly task: Task;
   readonly inputs: Inputs;
   readonly options: CallOptions;
-  /** With "map", runs the task once per argument and returns one array of results. */
   readonly kind: CallRequest["kind"];
+  /** See `NamedTask`. */
+  readonly each?: true;
   /** Set if something other than `options.signal` may stop the call by force. */
-  readonly hasSignal?: true;
-  /** If set, the results are `BareRef`s, and are added to this list for the caller to release. */
+  readonly hasSignal?: true | undefined;
+  /** If set, the results are added to this list. Those of a "run" are `BareRef`s, which the caller must release. */
   readonly bareResults?: BareRef[];
   /** See `TaskCall.onEnd`. */
   readonly onEnd?: TaskCall["onEnd"];
@@ -105,8 +106,8 @@ export class TaskCalls {
     const { priority = 0, resources, cpus } = rules;
     const rank = priority || resources || cpus === 0 ? JSON.stringify([Math.sign(priority), resources, cpus]) : "";
     const key = isDependent ? `dependent ${rank}` : rank;
-    const returns = kind === "map" ? undefined : (options.returns ?? task.options.returns);
-    const isStream = kind !== "map" && isGenerator(task.run);
+    const returns = call.each ? undefined : (options.returns ?? task.options.returns);
+    const isStream = isGenerator(task.run);
     const resultCount = returns ?? (isStream ? 2 : 1);
     const results: ObjectRef[] = call.bareResults ?? [];
     const send = (args: ObjectRef) => this.#add(call, rules, args, results, isStream);
@@ -165,14 +166,15 @@ export class TaskCalls {
     task: Task,
     { returns, shared }: CallOptions & Pick<ArgumentList, "shared">,
     holds?: DisposableStack,
-  ): (args: readonly unknown[]) => ArgumentList {
+  ): (args: readonly unknown[], packing?: PackedList) => ArgumentList {
     const context = captureContext();
     const extras = shared ? { shared } : returns === 1 ? { returns } : undefined;
-    if (!task.options.code) return args => withContext(args, context, extras);
+    if (!task.options.code)
+      return (args, packing) => withContext(args, context, packing ? { ...extras, ...packing } : extras);
     const code = this.#functions.put(this.#pool.store, task);
-    // Later chunks of a `map` need the captured refs, even if the caller disposes of its own.
+    // Later calls of a `map` need the captured refs, even if the caller disposes of its own.
     if (Array.isArray(code)) for (const ref of code) holds?.use(ref[RETAIN_REFERENCE]());
-    return args => withContext([code, ...args], context, extras);
+    return (args, packing) => withContext([code, ...args], context, packing ? { ...extras, ...packing } : extras);
   }
 
   // Whether a call's arguments may be pending, remote or spilled when its turn comes. Other calls can be packed.
@@ -186,7 +188,7 @@ export class TaskCalls {
   }
 
   #add(call: Submission, rules: JobOptions, args: ObjectRef, results: ObjectRef[], isStream: boolean): void {
-    const { task, inputs, options, kind, onEnd } = call;
+    const { task, inputs, options, each, onEnd } = call;
     const { consumes, refs } = inputs;
     const needs = refs.length > 0 && this.#listsNeeds(inputs) ? refs : undefined;
     const { near, signal } = options;
@@ -195,7 +197,7 @@ export class TaskCalls {
       module: task.module,
       task: task.identity.key,
       code: task.options.code || undefined,
-      each: kind === "map" || undefined,
+      each,
       stream: isStream || undefined,
       consumes,
       args,
@@ -213,17 +215,26 @@ export class TaskCalls {
     settings: MapSettings,
     extras: Pick<ArgumentList, "shared"> | undefined,
     holds: DisposableStack,
-  ): MapCalls {
-    const abortable = (settings.signal ?? settings.timeoutMs) !== undefined && { hasSignal: true as const };
+  ): MapTarget {
+    const hasSignal = (settings.signal ?? settings.timeoutMs) === undefined ? undefined : true;
     const sharedRefs = settings.args.filter(isRef);
+    const { idempotent = false, retryOn } = task.options;
     return {
-      name: task.name,
       workers: () => this.#pool.workers + this.#pool.otherWorkers,
       listOf: this.listOf(task, extras ?? {}, holds),
-      submit: (items, list, stopped) => {
-        const call = { task, inputs: this.inputsOf(items.concat(sharedRefs)), options, stopped, ...abortable };
-        return this.submitWhenFits({ ...call, kind: "map" }, list) as ObjectRef | Promise<ObjectRef>;
+      submit: ({ list, items, signal: stopped, results }, kind, onEnd) => {
+        const inputs = this.inputsOf(sharedRefs.length === 0 ? items : [...items, ...sharedRefs]);
+        const bareResults = results as BareRef[];
+        return this.submitWhenFits(
+          { task, inputs, options, kind, each: true, hasSignal, bareResults, onEnd, stopped },
+          list,
+        );
       },
+      isNamed: name => name === task.name,
+      isGenerator: isGenerator(task.run),
+      allowsChunks:
+        normalizeTimeout(options) === undefined && retryOn === undefined && (idempotent || !this.#pool.isNode),
+      isSequential: false,
     };
   }
 }

@@ -77,6 +77,16 @@ export type StreamOr<R, Else> =
         : never
       : Else;
 
+/** What a map yields for a function that returns `R`: the values of a generator, and otherwise the result. See `StreamOr`. */
+export type MapResult<R> =
+  IsAnyOrNever<R> extends true
+    ? Awaited<R>
+    : [R, true] extends [Yielding<infer T>, infer IsKnown]
+      ? IsKnown extends true
+        ? T
+        : never
+      : Awaited<R>;
+
 /** Detects `any` and `never`, which would otherwise match the generator branch of `Results`. */
 type IsAnyOrNever<T> = [T] extends [never] ? true : 0 extends 1 & T ? true : false;
 
@@ -212,7 +222,7 @@ export interface TaskWithOptions {
 /** The key under which a result of `Task.with` holds its task and options. */
 const BINDING = Symbol.for("plasmid.boundTask");
 
-/** Unwraps the task that was passed to `method`, which needs a task with one value. @throws InvalidArgumentError */
+/** Unwraps the task that was passed to `method`. @throws InvalidArgumentError */
 export function unbind(given: unknown, method: "map" | "mapIterable" | "run", pool: TaskPool): TaskWithOptions {
   const bound = (given as { [BINDING]?: TaskWithOptions } | undefined)?.[BINDING];
   const found: TaskWithOptions = bound ?? { task: given as Task, options: {} };
@@ -223,9 +233,12 @@ export function unbind(given: unknown, method: "map" | "mapIterable" | "run", po
   }
   if ((found.options.pool ?? pool) !== pool)
     throw new InvalidArgumentError(`"${found.task.name}" is bound to another pool`, {}, `call that pool's ${method}`);
-  if (!isGenerator(found.task.run)) return found;
-  const advice = `submit it${method === "run" ? "" : " for each item"}, or return an array`;
-  throw new InvalidArgumentError(`${method} cannot run the generator "${found.task.name}"`, {}, advice);
+  if (method !== "run" || !isGenerator(found.task.run)) return found;
+  throw new InvalidArgumentError(
+    `run cannot run the generator "${found.task.name}"`,
+    {},
+    "submit it, or return an array",
+  );
 }
 
 /**

@@ -17,7 +17,7 @@ export abstract class CallError extends PlasmidError implements TaskPlace {
   declare readonly task: string;
   declare readonly pid: number;
   declare readonly node?: string | undefined;
-  /** From a map, the position of the item among all items. If a whole chunk has failed, that of its first item. */
+  /** From a map, the position of the item among all items. For a batch, that of its first item. */
   declare readonly index?: number;
 
   constructor(code: string, what: string, { task, pid, node }: TaskPlace, options?: ErrorOptions) {
@@ -95,8 +95,8 @@ export class TaskQueueFullError extends PlasmidError {
 export class TaskCancelledError extends CallError {
   declare readonly code: "ERR_PLASMID_TASK_CANCELLED";
 
-  constructor(what: string, place: TaskPlace) {
-    super("ERR_PLASMID_TASK_CANCELLED", what, place);
+  constructor(what: string, place: TaskPlace, cause?: unknown) {
+    super("ERR_PLASMID_TASK_CANCELLED", what, place, cause === undefined ? undefined : { cause });
   }
 }
 

@@ -85,13 +85,11 @@ export interface FailureData extends TaskPlace {
   readonly isRequested?: boolean | undefined;
   /** See `isActorGone`. */
   readonly isFinal?: boolean | undefined;
-  /** The position of the failed item in a chunk of a map. */
-  readonly index?: number;
 }
 
 /** @internal Throws the error of a stored failure. Encoded data refers to this function by name. */
 export function failedTask(data: FailureData): never {
-  const { kind, message: text, task: key, pid, node, cause, isRequested, index } = data;
+  const { kind, message: text, task: key, pid, node, cause, isRequested } = data;
   const task = withoutFingerprints(key);
   const message = text.replaceAll(key, () => task);
   if (kind === "lost") throw storedError(new ObjectLostError(message, {}, "Submit the task again."));
@@ -101,7 +99,7 @@ export function failedTask(data: FailureData): never {
   const error = new Failure(message, { task, pid, node }, cause);
   if (isRequested) requestedErrors.add(error);
   if (data.isFinal) finalErrors.add(error);
-  throw index === undefined ? error : Object.assign(error, { index });
+  throw error;
 }
 
 /** A value stored in place of a result. Decoding it throws the corresponding error. */

@@ -78,7 +78,7 @@ export interface NamedTask {
   readonly task: string;
   /** True if the task's function is serialized in the store. The first argument is then a ref to it. */
   readonly code?: boolean | undefined;
-  /** The task runs once for each argument. The result is a list, unless there is only one. */
+  /** The call belongs to a map. It has one result whatever the task's `returns`, and that is freed soon. */
   readonly each?: boolean | undefined;
   /** Path of a bundle to import instead of `module`, if the worker's machine lacks that version of the module. */
   readonly file?: string;

@@ -98,10 +98,10 @@ export class Inputs {
     }
   }
 
-  // A job with a failed argument goes on without the others, and fails with the same error. A chunk reads them in order.
+  // A job with a failed argument goes on without the others, and fails with the same error.
   #failEarly(job: Job, refs?: readonly ObjectRef[]): void {
-    const { needs = [], each } = job.call;
-    if (needs.length < 2 || each || job.state !== "waiting") return;
+    const { needs = [] } = job.call;
+    if (needs.length < 2 || job.state !== "waiting") return;
     const hasFailure = (store: Store) => (refs ?? needs).some(ref => isStored(store, ref) && errorIn(store, ref));
     if (!attempt(() => gateOf(this.#store).tryNow(hasFailure))) return;
     // Otherwise it would queue behind the producers of its other arguments.

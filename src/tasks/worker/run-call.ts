@@ -1,24 +1,21 @@
-import { AsyncLocalStorage } from "node:async_hooks";
-import { pause } from "../../base/async/race.ts";
-import { isImmutable, type Preserved } from "../../object/encoded.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
-import { random } from "../../runtime/values/random.ts";
 import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { Inliner } from "../../store/write/pending-objects.ts";
-import { type Cancellation, contextOf, type JobContext, runInContext } from "../client/context.ts";
+import { type Cancellation, contextOf, runInContext } from "../client/context.ts";
 import { type ArgumentList, restoreContext } from "../client/propagation.ts";
 import { isIterator, ownTurn, whenReturned } from "../client/returned.ts";
 import { functionOf, type SentCode, type TaskFunction } from "../client/sent-functions.ts";
 import { retriesOf } from "../client/task.ts";
-import { isStored, positionOf, readValue, resolveArguments } from "../protocol/arguments.ts";
+import { isStored, readValue, resolveArguments } from "../protocol/arguments.ts";
 import { ActorDiedError } from "../protocol/errors.ts";
-import { Failure, failureOf, rejectResults, requestedErrors } from "../protocol/failure.ts";
+import { type Failure, failureOf, rejectResults, requestedErrors } from "../protocol/failure.ts";
+import { type Packed, unpack } from "../protocol/map-items.ts";
 import type { Assignment } from "../protocol/messages.ts";
-import { retryDelay } from "../protocol/pacing.ts";
 import type { Outcome } from "../state-machine/events.ts";
 import { fulfilWhenFits, type PendingResults, type UsedArguments } from "./fulfil.ts";
+import { runChunk } from "./run-chunk.ts";
 import { sendStream } from "./send-stream.ts";
 
 /** A call that a worker, an actor or the host itself runs. */
@@ -30,16 +27,12 @@ export interface RunnableCall extends Pick<UsedArguments, "makeRoom">, Pick<Pend
   readonly assignment?: Assignment | undefined;
   /** See `NamedTask`. */
   readonly each?: boolean | undefined;
-  /** With `each`, the position of the item that is running. */
-  index?: number;
   readonly args: ObjectRef;
   /** The value of `args`, if that object was freed to make room. */
   readonly copiedArgs?: unknown;
   readonly results: readonly ObjectRef[];
   /** Whether an error that matches `retryOn` may be retried. */
   readonly mayRetry: boolean;
-  /** The host is a cluster node, so its retries may run on another node. */
-  readonly isOnNode?: boolean | undefined;
   /** Whether the task is retried if this process dies. */
   readonly retriesOnCrash?: boolean;
   /** Called once the arguments are ready, just before the function. Returns false if the call was cancelled. */
@@ -69,7 +62,7 @@ export async function runCall(
   defined: TaskFunction | undefined,
   cancellation: Cancellation,
 ): Promise<Outcome> {
-  const { mayRetry, each } = call;
+  const { mayRetry } = call;
   let options = defined?.options;
   let delivery: Delivery | undefined;
   try {
@@ -81,7 +74,7 @@ export async function runCall(
     if (cancellation.isAborted || call.mayFail?.() === false) return "cancelled";
     let reason = error;
     try {
-      if (mayRetry && !each && options?.retryOn?.(error) === true) return "retry";
+      if (mayRetry && options?.retryOn?.(error) === true) return "retry";
     } catch (retryOnError) {
       reason = retryOnError; // `retryOn` is user code and can throw too.
     }
@@ -94,14 +87,13 @@ export async function runCall(
   return delivery?.outcome ?? "cancelled";
 }
 
-type FailingCall = Pick<RunnableCall, "task" | "results" | "onFailure" | "index"> & Pick<PendingResults, "errors">;
+type FailingCall = Pick<RunnableCall, "task" | "results" | "onFailure"> & Pick<PendingResults, "errors">;
 
-function fail(store: Store, { task, results, onFailure, errors, index }: FailingCall, error: unknown): Outcome {
+function fail(store: Store, { task, results, onFailure, errors }: FailingCall, error: unknown): Outcome {
   errors?.push(error);
   // Whoever stopped the actor did not ask for this call to fail too, so an unread failure must still be reported.
   if (error instanceof ActorDiedError) requestedErrors.delete(error);
-  let failure = failureOf(error, { task, pid: process.pid });
-  if (index) failure = new Failure({ ...failure.data, index }, failure.thrown);
+  const failure = failureOf(error, { task, pid: process.pid });
   onFailure?.(failure);
   rejectResults(store, results, failure);
   return "failed";
@@ -119,22 +111,24 @@ async function callFunction(
   const { task, job, args, results, mayStart, onStored, onFailure, retriesOnCrash = false } = runnable;
   const { mayRetry, makeRoom, onPause, reply } = runnable;
   const stored = (await (runnable.copiedArgs ?? readValue(store, args))) as ArgumentList;
-  const each = runnable.each ?? stored.each;
   const list = stored.slice(defined === undefined ? 1 : 0);
   const found = defined ?? (await functionOf(store, stored[0] as SentCode));
   if (defined === undefined) onSent(found);
   const { run, options } = found;
+  const { chunk, shared, isBatch } = stored;
   let values = list as never[];
-  if (!each && list.some(one => one instanceof ObjectRef)) values = await resolveArguments(store, list, cancellation);
+  if (isBatch) values = [(await readBatch(store, list, cancellation)) as never];
+  if (shared && !chunk) values = [...values, ...((await store.get(shared)) as never[])];
+  if (values.some(one => (one as unknown) instanceof ObjectRef))
+    values = await resolveArguments(store, values, cancellation);
   const turn = ownTurn();
   if (turn !== undefined) await turn;
   if (cancellation.isAborted || mayStart?.(stored.timeoutMs) === false) return undefined;
-  const isList = results.length > 1 || (!each && (stored.returns ?? options.returns) === 1);
+  const isList = results.length > 1 || (!runnable.each && (stored.returns ?? options.returns) === 1);
   const { context } = stored;
   const errors: unknown[] | undefined = context && [];
   const used = { args, isNeeded: retriesOnCrash, makeRoom, code: defined === undefined ? stored[0] : undefined };
-  const isChunk = each && list.length > 1;
-  const resultsOf = { task, results, onFailure, errors, cancellation, used, onPause, isChunk, reply };
+  const resultsOf = { task, results, onFailure, errors, cancellation, used, onPause, reply };
   // Store the results inside the task's context, because a generator's body runs during `storeResults`.
   const deliver = (value: unknown): Delivery => {
     const waits = running.hooks && [...running.hooks.values()].flatMap(hook => hook() ?? []);
@@ -151,68 +145,14 @@ async function callFunction(
   };
   const running = contextOf(task, job, cancellation, runnable.assignment);
   const call = () =>
-    each
-      ? runEach(store, found, runnable, { list, shared: stored.shared, errors }, running, deliver)
-      : whenReturned(() => run(...values), deliver);
+    chunk ? runChunk(store, run, list, stored, cancellation, deliver) : whenReturned(() => run(...values), deliver);
   const delivery = runInContext(running, context ? () => restoreContext(context, call, errors!) : call);
   return delivery instanceof Promise ? await delivery : delivery;
 }
 
-type Chunk = Pick<PendingResults, "errors"> & { readonly list: unknown[]; readonly shared: ArgumentList["shared"] };
-
-// Runs a `map` chunk. Refs are read one at a time, because their objects may not all fit in the store. Retries are per
-// item, so earlier items do not run again.
-async function runEach(
-  store: Store,
-  { run, options }: TaskFunction,
-  call: RunnableCall,
-  { list: items, shared, errors }: Chunk,
-  running: JobContext,
-  deliver: (value: unknown) => Delivery,
-): Promise<Delivery> {
-  const { args, mayRetry, isOnNode } = call;
-  const { signal, attempt } = running;
-  const results: Preserved[] = [];
-  // Undoes an item's `enterWith`, which would otherwise reach the later ones.
-  const inChunkContext = AsyncLocalStorage.snapshot();
-  const collect = (result: unknown): Delivery | undefined => {
-    if (isIterator(result)) throw new TypeError("a map cannot run a generator: return an array");
-    if (items.length === 1) return deliver(result);
-    if (results.length + 1 >= items.length) return deliver([...results.map(one => one.restore()), result]);
-    // Copy the result, because the call for the next item may reuse its objects and buffers.
-    results.push(valuesOf(store).codec.preserve(result));
-    return undefined;
-  };
-  let rest: never[] | undefined;
-  for (let retries = 0; ;) {
-    signal.throwIfAborted();
-    call.index = results.length;
-    // Each item gets arguments of its own, because the function may change them.
-    if (!rest?.every(isImmutable))
-      rest = shared ? await resolveArguments(store, await store.get(shared, { signal }), running) : [];
-    running.attempt = attempt + retries;
-    const item = items[results.length];
-    const value = item instanceof ObjectRef ? await store.get(item, { signal }) : item;
-    const turn = ownTurn();
-    if (turn !== undefined) await turn;
-    try {
-      const returned = whenReturned(() => inChunkContext(run, value as never, ...rest!), collect);
-      const delivery = returned instanceof Promise ? await returned : returned;
-      if (delivery !== undefined) return delivery;
-      retries = 0;
-    } catch (error) {
-      // Until an item has succeeded, the whole chunk can move to another node.
-      const mayMove = isOnNode && results.length === 0;
-      if (!(mayMove ? mayRetry : retries < retriesOf(options)) || options.retryOn?.(error) !== true) throw error;
-      if (mayMove) {
-        errors?.push(error);
-        return { outcome: "retry" };
-      }
-      await pause(retryDelay(options, retries++, random()), signal);
-      // Reload the item, since the failed attempt may have mutated it. The stored list ends with the items.
-      items[results.length] = ((await readValue(store, args)) as unknown[]).at(results.length - items.length);
-    }
-  }
+function readBatch(store: Store, items: readonly Packed[], cancellation: Cancellation): Promise<unknown[]> {
+  const values = items.map(item => unpack(store, item));
+  return resolveArguments(store, values, cancellation);
 }
 
 /**
@@ -221,7 +161,7 @@ async function runEach(
  */
 function storeResults(
   store: Store,
-  pending: PendingResults & FailingCall & Pick<RunnableCall, "reply"> & { readonly isChunk: boolean | undefined },
+  pending: PendingResults & FailingCall & Pick<RunnableCall, "reply">,
   value: unknown,
   isList: boolean,
   options: TaskFunction["options"],
@@ -241,9 +181,7 @@ function storeResults(
     const outcome = waiting?.then((): Outcome => "done");
     return outcome === undefined ? "done" : outcomeOf(store, pending, outcome);
   } catch (error) {
-    // The results of a chunk are encoded together.
-    const index = (pending.isChunk && positionOf(error)) || 0;
-    return fail(store, { ...pending, index }, error);
+    return fail(store, pending, error);
   }
 }
 

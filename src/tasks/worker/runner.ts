@@ -161,7 +161,6 @@ export class Runner {
         results,
         assignment: assignments?.[job],
         mayRetry: (flags & RunFlag.RETRY) !== 0,
-        isOnNode: this.#open.isNode,
         retriesOnCrash: (flags & RunFlag.OUTLIVES) !== 0,
         isLight: (flags & RunFlag.LIGHT) !== 0,
         isAlone: (flags & RunFlag.ALONE) !== 0,
@@ -291,7 +290,7 @@ export class Runner {
     } else if (found instanceof Failure) {
       // A call that was recalled during the import may succeed elsewhere. So may a retry, in a cluster.
       const isOurs = this.#state.begin(call.ticket);
-      if (isOurs && call.isOnNode && call.mayRetry) outcome = "retry";
+      if (isOurs && this.#open.isNode && call.mayRetry) outcome = "retry";
       else if (isOurs) this.#reject(call, found);
     } else {
       const why = this.#importErrors.get(module);
