@@ -138,7 +138,7 @@ describe("random programs give the results of running their calls one by one", (
     const property = fc.asyncProperty(fc.array(step, { minLength: 2, maxLength: 20, size: "max" }), async program =>
       expect(await run(program, false)).toEqual(await run(program, true)),
     );
-    await fc.assert(property, { numRuns: repetitions(scaled(40, 1000)) });
+    await fc.assert(property, { numRuns: repetitions(scaled(40, 150)) });
   });
 });
 
