@@ -272,3 +272,12 @@ test("a PUT whose precondition fails is refused before its body is read", async 
   );
   expect(answer).toStartWith("HTTP/1.1 412 ");
 });
+
+test("a precondition also applies to an object that is addressed by its ref", async () => {
+  using ref = store.put("unnamed");
+  const free = async (tag: string) =>
+    (await server.fetch(`${OBJECTS}?name=${ref}`, { method: "DELETE", headers: { "if-match": tag } })).status;
+  expect([await free('"other"'), store.contains(ref)]).toEqual([412, true]);
+  expect([await free(`"${idText(ref)}"`), store.contains(ref)]).toEqual([204, false]);
+  expect(await free('"other"')).toBe(404);
+});

@@ -24,7 +24,7 @@ export function evictObject(store: Store, text: string, expected: Eviction | und
   const target = parseTarget(ObjectRef, text);
   maintenance.reap();
   const found = typeof target === "string" ? refsOf(store).lookUp(target) : target;
-  // A ref from another node has another slot. Looking it up by its id would hold the object for a moment.
+  // A ref from another node has another slot.
   const isSame = ({ ref }: ObjectInfo) => ObjectRef.parse(ref).equals(found!);
   const info = found && (inspector.objectInfo(found) ?? inspector.objects({}).find(isSame));
   if (info === undefined) {

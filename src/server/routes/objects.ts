@@ -41,7 +41,7 @@ function checkedTargetOf(call: ServerCall, store: Store): string {
   const ref = lookUp(store, text);
   // If the ref's object is missing, skip the preconditions, so that the request fails with the usual error. In a
   // cluster, check them anyway, because the object may be on another node.
-  if (isRefText(text) && call.context.node === undefined && refsOf(store).localRef(ref) === undefined) return text;
+  if (isRefText(text) && call.context.node === undefined && !store.contains(ref)) return text;
   evaluatePreconditions(call.request, objectValidators(ref));
   return isRefText(text) ? text : ref.toString();
 }
