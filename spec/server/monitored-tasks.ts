@@ -70,12 +70,22 @@ async function work(item: string, gate?: string): Promise<string> {
 
 export const prepare = task(import.meta, "prepare", work);
 
+async function* twice(item: string): AsyncGenerator<string> {
+  yield item;
+  yield await work(item);
+}
+
+export const split = task(import.meta, "split", twice);
+
 export const Model = actor(
   import.meta,
   "Model",
   class {
     embed(item: string, gate?: string): Promise<string> {
       return work(item, gate);
+    }
+    async *split(item: string): AsyncGenerator<string> {
+      yield* twice(item);
     }
     pid(): number {
       return process.pid;

@@ -605,11 +605,11 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
       await using models = await Model.createGroup({ pool: own, size: 2, restarts: 1, idempotent: true });
       const gate = join(folder.path, "job-gate");
       const items = await own.map(prepare, [..."abcdefghijk"], { chunk: 1 });
-      const calls = Promise.allSettled([...items, "bad"].map(item => models.embed(item, gate)));
-      await rowOf("Calls", /^Model.embed 10 2 0 0 0 –$/).waitFor();
+      const calls = Promise.all(items.map(item => models.embed(item, gate)));
+      await rowOf("Calls", /^Model.embed 9 2 0 0 0 –$/).waitFor();
       await rowOf("Calls", /^prepare 0 0 11 0 0 [\d.]+ ms$/).waitFor();
-      await rowOf("Groups", /^Model 2 10 2$/).waitFor();
-      await page.getByText("11 of 23 calls have finished.").waitFor();
+      await rowOf("Groups", /^Model 2 9 2$/).waitFor();
+      await page.getByText("11 of 22 calls have finished.").waitFor();
       const pid = Number(
         await rowOf("Actors", /^Model/)
           .first()
@@ -623,19 +623,20 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
       await shoot(page, "job-running");
       writeFileSync(gate, "");
       await calls;
+      await own.map(models.call.embed, ["l", "m", "bad"], { chunk: 1, onError: () => {} });
     }
     await page.reload();
     await page.getByText("No call is waiting or running.").waitFor();
     await rowOf("Deaths of actors", /SIGKILL/).waitFor();
     await page.getByLabel("Span").selectOption("last hour");
-    await page.getByLabel(/^The last hour: 23 calls/).waitFor();
+    await page.getByLabel(/^The last hour: 25 calls/).waitFor();
     await shoot(page, "job-ended");
     expect(await seriousFaults(page)).toEqual([]);
-    await rowOf("Calls", /^Model.embed 0 0 11 1 0 [\d.]+ m?s$/)
+    await rowOf("Calls", /^Model.embed 0 0 13 1 0 [\d.]+ m?s$/)
       .getByRole("link")
       .click();
     await page.getByText("1 of 1", { exact: true }).waitFor();
-    await rowOf("Recent calls", /^Model.embed failed .*RangeError: a bad item$/).waitFor();
+    await rowOf("Recent calls", /^Model.embed failed .*index 2: ?RangeError: a bad item$/).waitFor();
     expect(faults).toEqual([]);
   }, 120_000);
 

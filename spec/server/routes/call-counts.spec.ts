@@ -6,7 +6,7 @@ import type { HostReport } from "../../../src/server/tasks/host-report.ts";
 import type { TaskRecord } from "../../../src/server/tasks/task-journal.ts";
 import { type ConnectedPool, Pool } from "../../../src/tasks/index.ts";
 import { until } from "../../support/until.ts";
-import { Model, prepare } from "../monitored-tasks.ts";
+import { Model, prepare, split } from "../monitored-tasks.ts";
 import { ServeProcess, TestFolder } from "../serve.ts";
 
 let folder: TestFolder;
@@ -119,6 +119,44 @@ test("a call that times out in a group's queue has failed, and one with a cancel
   writeFileSync(gate, "");
   await Promise.allSettled([blocking, ...dependents]);
   await expectCounts({ prepare: [0, 0, 0, 0, 2], "Model.embed": [0, 0, 1, 1, 1] });
+}, 60_000);
+
+test.each([1, 4])(
+  "an item that throws, crashes or times out is listed once with its index, in chunks of %d",
+  async chunk => {
+    await using group = await Model.createGroup({ size: 1, restarts: Infinity });
+    const items = ["bad", "a", "b", "c", "d", "bad", "e", "fatal", "f"];
+    for (const stage of [prepare, group.call.embed])
+      await pool.map(stage as typeof prepare, items, { chunk, onError: ignore });
+    const args: [string] = [join(folder.path, "never")];
+    await pool.map(prepare.with({ timeout: 20 }), ["late"], { args }).catch(ignore);
+    const expected = [...["prepare", "Model.embed"].flatMap(task => [0, 5, 7].map(i => `${task} ${i}`)), "prepare 0"];
+    let failures: TaskRecord[] = [];
+    await until(async () => {
+      ({ failures } = await get<{ failures: TaskRecord[] }>("tasks/recent"));
+      return failures.filter(({ index, pid }) => index !== undefined && pid > 0).length >= expected.length;
+    }).catch(ignore);
+    expect(failures.map(({ task, index }) => `${task} ${index}`).sort()).toEqual(expected.sort());
+    expect((await get<HostReport>("tasks")).failed).toBe(expected.length);
+  },
+  60_000,
+);
+
+test("a generator's failure has its index, and leaving a map's loop fails no call", async () => {
+  await using group = await Model.createGroup({ size: 1 });
+  const items = Array.from({ length: 40 }, (_, i) => (i === 1 ? "bad" : `${i}`));
+  for (const stage of [split, group.call.split, prepare, group.call.embed])
+    for await (const value of pool.mapIterable(stage as typeof prepare, items, { onError: ignore }))
+      if (value === "5") break;
+  let report!: HostReport;
+  let failures: TaskRecord[] = [];
+  await until(async () => {
+    [report, { failures }] = [await get("tasks"), await get<{ failures: TaskRecord[] }>("tasks/recent")];
+    return report.waiting + report.running === 0 && failures.filter(({ pid, index }) => pid && index).length >= 4;
+  }).catch(ignore);
+  const listed = failures.map(({ task, index }) => `${task} ${index}`).sort();
+  expect(listed).toEqual(["Model.embed 1", "Model.split 1", "prepare 1", "split 1"]);
+  expect(report.calls.map(({ failed }) => failed)).toEqual([1, 1, 1, 1]);
 }, 60_000);
 
 test("a long queue is counted by task, and a repeated call once", async () => {

@@ -1,9 +1,10 @@
 import { Ring } from "../../base/arrays/ring.ts";
 import { truncateMiddle } from "../../base/text/error-chain.ts";
+import { idText, type ObjectRef, refAt } from "../../object/ref.ts";
 import { unixMs } from "../../runtime/process/process.ts";
 import { withoutFingerprints } from "../../tasks/protocol/definitions.ts";
 import { type ErrorText, errorTextOf, type Failure } from "../../tasks/protocol/failure.ts";
-import type { Printed } from "../../tasks/protocol/messages.ts";
+import type { ClientRequests, Printed } from "../../tasks/protocol/messages.ts";
 import type { FinishedTask } from "../../tasks/protocol/trace.ts";
 import {
   type ActorDeath,
@@ -40,6 +41,8 @@ export interface TaskRecord {
   /** Duration of its last attempt; null unless a worker lived to report it. */
   durationMs: number | null;
   error: ErrorText | null;
+  /** For a failed call of a map, the position of its item in the source. */
+  index?: number;
   readonly log: Printed[];
   isLogTruncated: boolean;
   /** The output of an actor is not recorded. */
@@ -53,6 +56,8 @@ export class TaskJournal implements Journal {
   readonly #open = new Map<Job, TaskRecord>();
   readonly #recent = new Ring<TaskRecord>(MAX_RECENT_TASKS);
   readonly #failures = new Ring<TaskRecord>(MAX_RECENT_FAILURES);
+  /** By the ID of their result, so that the caller's notice and the host's report of a failure meet. */
+  readonly #failedByResult = new Map<string, TaskRecord>();
   readonly #deaths = new Ring<DeathRecord>(MAX_RECENT_DEATHS);
   deathCount = 0;
   #lastId = 0;
@@ -108,15 +113,25 @@ export class TaskJournal implements Journal {
       record.pid ||= failure.data.pid;
       record.error = errorTextOf(failure);
     }
-    this.#add(record, outcomeOfJob(job));
+    this.#add(record, outcomeOfJob(job), job.call.results[0]);
   }
 
-  onMethodEnd({ task, outcome, pid, run, error }: MethodEnd): void {
+  onMethodEnd({ task, outcome, pid, result, run, error }: MethodEnd): void {
     const record = this.#newRecord(task, true);
     record.pid = pid;
     if (run !== undefined) this.#setRun(record, run);
     record.error = error ?? null;
-    this.#add(record, outcome);
+    this.#add(record, outcome, result);
+  }
+
+  /** The call's own report may come later, or never if it ran on another node. */
+  onFailedItem({ failedItem: index, result, task, message }: ClientRequests["failedItem"]): void {
+    const known = this.#failedByResult.get(idText(refAt(result)));
+    if (known !== undefined) known.index = index;
+    else {
+      const error = { message: truncateMiddle(message, MAX_LOG_LENGTH), stack: null };
+      this.#add({ ...this.#newRecord(truncateMiddle(task, MAX_LOG_LENGTH)), error, index }, "failed", refAt(result));
+    }
   }
 
   onDeath({ type, cause, ...death }: ActorDeath): void {
@@ -134,11 +149,19 @@ export class TaskJournal implements Journal {
     record.durationMs = duration / 1000;
   }
 
-  #add(record: TaskRecord, outcome: CallOutcome): void {
+  #add(record: TaskRecord, outcome: CallOutcome, result: ObjectRef | undefined): void {
     record.state = outcome;
     record.endMs ??= unixMs();
+    const id = outcome === "failed" && result !== undefined ? idText(result) : undefined;
+    const early = id === undefined ? undefined : this.#failedByResult.get(id);
+    if (early !== undefined) {
+      Object.assign(early, record);
+      return;
+    }
     this.#recent.push(record);
     if (outcome === "failed") this.#failures.push(record);
+    if (id !== undefined && this.#failedByResult.set(id, record).size > MAX_RECENT_TASKS)
+      this.#failedByResult.delete(this.#failedByResult.keys().next().value!);
   }
 
   #recordOf(job: Job): TaskRecord {

@@ -11,7 +11,7 @@ import type { ValueOf } from "../../store/target.ts";
 import { beginWait } from "../../store/wait/thread-waits.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { discard, holdArguments, pendingRefs, readValue } from "../protocol/arguments.ts";
-import { TaskQueueFullError, UnfinishedCallsError } from "../protocol/errors.ts";
+import { type CallError, TaskQueueFullError, UnfinishedCallsError } from "../protocol/errors.ts";
 import {
   type ActorAddress,
   type ActorId,
@@ -246,6 +246,9 @@ export abstract class PoolClient implements TaskPool {
 
   /** @internal @throws InvalidArgumentError if the pool is closed */
   checkOpen(): void {}
+
+  /** @internal Lets a server show at which item of a map a call has failed. */
+  reportFailedItem(_result: ObjectRef, _index: number, _error: CallError): void {}
 
   /** @internal Resumes or stops a generator task that is paused at `checkpoint`. */
   resumeStream(checkpoint: ObjectRef, shouldContinue: boolean): void {
@@ -483,6 +486,7 @@ export abstract class PoolClient implements TaskPool {
       flush: () => this.flush(),
       track: work => void this.shutdown.track(work, 0),
       noteFailure: error => this.shutdown.failures.note(error),
+      reportFailedItem: (...item) => this.reportFailedItem(...item),
       cancel: (results, isForced) => {
         if (isForced) this.signals.cancel(results.map(wordsOf));
         else for (const result of results) this.cancel(result);

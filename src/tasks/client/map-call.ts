@@ -234,6 +234,8 @@ export class MapCall {
     if (this.state !== "running") return;
     const isOfItem = error instanceof CallError || error instanceof EncodeError || error instanceof DecodeError;
     if (isOfItem) Object.assign(error, { index: item.index });
+    if (error instanceof CallError && !requestedErrors.has(error) && this.#results.length > 0)
+      job.pool.reportFailedItem(this.#results[0]!, item.index, error);
     const isSkipped = isOfItem && job.settings.onError !== undefined && (await this.#isOwnFailure(item, error));
     if (this.state !== "running") return;
     if (!isSkipped) return job.fail(this, { value: error, isError: true, ack });

@@ -1,6 +1,7 @@
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { ListSource } from "../protocol/arguments.ts";
+import type { CallError } from "../protocol/errors.ts";
 import type { PackedList } from "../protocol/map-items.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import type { RefsOfCall } from "./task.ts";
@@ -61,6 +62,8 @@ export interface MapPool extends MapTarget, Disposable {
   track(work: Promise<void>): void;
   /** Records the error that ends the map. See `LastFailure`. */
   noteFailure(error: unknown): void;
+  /** See `PoolClient.reportFailedItem`. */
+  reportFailedItem(result: ObjectRef, index: number, error: CallError): void;
   /** `isForced` kills the workers of tasks that ignore it. */
   cancel(results: readonly ObjectRef[], isForced: boolean): void;
 }

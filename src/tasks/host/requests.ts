@@ -88,6 +88,7 @@ export class Requests {
       this.#host.clients.watch();
     },
     cancel: ({ cancel }, store) => this.#host.cancel(store, refAt(cancel)),
+    failedItem: item => this.#host.scheduler.history.journal?.onFailedItem(item),
     gate: ({ gate, goesOn }, store) => this.#resumeStream(store, gate, goesOn),
     callActor: ({ callActor: sent }, store, { client, owner, actor }) => {
       const { method, actor: address } = sent;

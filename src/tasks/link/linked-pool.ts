@@ -5,6 +5,7 @@ import { PoolClient } from "../client/client.ts";
 import { currentContext, currentJob } from "../client/context.ts";
 import { definedTasks } from "../client/task.ts";
 import { putArguments } from "../protocol/arguments.ts";
+import type { CallError } from "../protocol/errors.ts";
 import {
   type ActorAddress,
   type ActorId,
@@ -23,6 +24,8 @@ import type { Request } from "./request.ts";
 
 /** Maximum calls per message, so that a large batch does not block the host for long. */
 const MAX_CALLS = 1000;
+
+const MAX_ITEM_ERROR_LENGTH = 2048;
 
 /** An upper bound on the sequential calls that a client can make while a server delays its counts. */
 const AMPLE_QUEUE_ROOM = 1000;
@@ -77,6 +80,11 @@ export class LinkedPool extends PoolClient {
   protected cancelSent(result: ObjectRef): void {
     this.flush();
     this.#send({ cancel: wordsOf(result) });
+  }
+
+  /** @internal */
+  override reportFailedItem(result: ObjectRef, index: number, { task, message }: CallError): void {
+    this.#send({ failedItem: index, result: wordsOf(result), task, message: message.slice(0, MAX_ITEM_ERROR_LENGTH) });
   }
 
   /** @internal */

@@ -514,6 +514,8 @@ export interface ClientRequests {
   cancel: { cancel: RefWords };
   /** Resumes or stops a paused generator, which may be on another node. `gate` is the ref of its checkpoint. */
   gate: { gate: string; goesOn: boolean };
+  /** The call with this result has failed at an item of a map. Only the caller knows the item's index. */
+  failedItem: { failedItem: number; result: RefWords; task: string; message: string };
   /** Sent only by the host's child processes. `job` is the job that printed the output. */
   printed: Printed & { job?: number };
   callActor: Unhurried & { callActor: Omit<is.Shape<typeof isActorCall>, "actor"> & { actor: ActorAddress } };
@@ -528,6 +530,7 @@ export const isClientRequest = is.tagged<ClientRequests>({
   submit: is.object({ submit: is.array(isSubmit), hasNewCode: is.optional(is.boolean), isUnhurried }),
   cancel: is.object({ cancel: isRefWords }),
   gate: is.object({ gate: is.string, goesOn: is.boolean }),
+  failedItem: is.object({ failedItem: is.count, result: isRefWords, task: is.string, message: is.string }),
   printed: is.never,
   callActor: is.object({ callActor: isActorCall, isUnhurried }),
   createActor: is.object({ createActor: isActorRequest, answer: isRefWords }),

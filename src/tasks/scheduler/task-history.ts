@@ -2,7 +2,7 @@ import { Ring } from "../../base/arrays/ring.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import type { ErrorText, Failure } from "../protocol/failure.ts";
-import type { Printed } from "../protocol/messages.ts";
+import type { ClientRequests, Printed } from "../protocol/messages.ts";
 import type { FinishedTask, TraceEvent } from "../protocol/trace.ts";
 import type { Job } from "../state-machine/job.ts";
 
@@ -58,6 +58,7 @@ export interface Journal {
   /** A job has ended on this node. `failure` is set if the scheduler ended it. */
   onEnd(job: Job, failure: Failure | undefined): void;
   onMethodEnd(call: MethodEnd): void;
+  onFailedItem(item: ClientRequests["failedItem"]): void;
   onDeath(death: ActorDeath): void;
   /** A job has moved to another node. */
   forget(job: Job): void;

@@ -58,6 +58,8 @@ interface TaskRun {
   attempts: number;
   endMs: number | null;
   durationMs: number | null;
+  /** For a failed call of a map, the position of its item. */
+  index?: number;
 }
 
 export interface RecentTask extends TaskRun {

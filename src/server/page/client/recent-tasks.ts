@@ -20,15 +20,16 @@ const addressOfTask = ({ store, run }: ViewContext, id: number) => addressOf(sto
 const stateOf = ({ state }: Pick<RecentTask, "state">) => el("span", { class: `state ${state}` }, state);
 
 function cellsOf(context: ViewContext, recent: RecentTask): (Node | string)[] {
-  const { task, pid, endMs, durationMs, error, thrown, hasLog } = recent;
+  const { task, pid, endMs, durationMs, error, thrown, hasLog, index } = recent;
+  // The other columns already show the task and its process.
+  const note = thrown ?? error ?? (hasLog ? el("small", {}, "has a log") : "");
   return [
     el("a", { href: addressOfTask(context, recent.id) }, task),
     stateOf(recent),
     endMs === null ? "–" : clockText(new Date(endMs)),
     durationMs === null ? "–" : durationText(durationMs),
     pid === 0 ? "–" : String(pid),
-    // The other columns already show the task and its process.
-    thrown ?? error ?? (hasLog ? el("small", {}, "has a log") : ""),
+    index === undefined ? note : el("span", {}, el("b", {}, `index ${index}: `), note),
   ];
 }
 
@@ -108,6 +109,7 @@ function detailsOf(details: TaskDetails): HTMLElement[] {
     el("h2", { class: "name" }, task),
     facts({
       State: stateOf(details),
+      ...(details.index !== undefined && { "Item's index": String(details.index) }),
       ...(endMs !== null && { Ended: new Date(endMs).toLocaleString("en-GB") }),
       ...(durationMs !== null && { Duration: durationText(durationMs) }),
       ...(pid !== 0 && { Process: String(pid) }),
