@@ -65,9 +65,14 @@ export class ObjectEncoder {
    * Encodes a value. A value without buffers or refs that fits into `target` (in the exchange buffer) is left there
    * for `plasmid_put_small`, and its length in bytes is returned. Any other value is returned as an `EncodedValue`.
    */
-  encodeSmall(value: unknown, target = this.#segment.data, identity?: boolean): number | EncodedValue {
+  encodeSmall(
+    value: unknown,
+    target = this.#segment.data,
+    identity?: boolean,
+    isForCall = false,
+  ): number | EncodedValue {
     if (value instanceof Encoded) return value instanceof EncodedCopy ? smallOrWhole(value, target) : value;
-    const encoder = this.#encoderWith(identity);
+    const encoder = this.#encoderWith(identity, isForCall);
     this.#exchange.busy = true;
     try {
       const encoded = encoder.encodeIntoOwn(value, target);
@@ -81,20 +86,30 @@ export class ObjectEncoder {
     }
   }
 
+  /** Like `encodeSmall`, for the arguments or the result of a call, where time matters more than size. */
+  encodeForCall(value: unknown): number | EncodedValue {
+    return this.encodeSmall(value, undefined, undefined, true);
+  }
+
   /** Encodes a value now for a deferred put. @throws EncodeError */
   encodeCopy(value: unknown): EncodedCopy {
     return value instanceof EncodedCopy ? value : this.withEncoded(value, encoded => new EncodedCopy(encoded));
   }
 
   /** Calls `use` with the encoded value, which is valid until the next use of the codec. @throws EncodeError */
-  withEncoded<T>(value: unknown, use: (encoded: EncodedValue) => T): T {
-    if (this.#exchange.busy) return this.#exchange.reentrant(() => this.withEncoded(value, use));
-    return use(this.#encodeToScratch(value));
+  withEncoded<T>(value: unknown, use: (encoded: EncodedValue) => T, isForCall = false): T {
+    if (this.#exchange.busy) return this.#exchange.reentrant(() => this.withEncoded(value, use, isForCall));
+    return use(this.#encodeToScratch(value, isForCall));
+  }
+
+  /** Like `withEncoded`, for an item or a result of a call. */
+  withEncodedForCall<T>(value: unknown, use: (encoded: EncodedValue) => T): T {
+    return this.withEncoded(value, use, true);
   }
 
   // Encodes a value into scratch memory. The result is valid until the next call.
-  #encodeToScratch(value: unknown): EncodedValue {
-    const encoded = this.encodeSmall(value);
+  #encodeToScratch(value: unknown, isForCall: boolean): EncodedValue {
+    const encoded = this.encodeSmall(value, undefined, undefined, isForCall);
     if (typeof encoded !== "number") return encoded;
     return { inband: this.#segment.data.subarray(0, encoded), buffers: NONE, references: NONE };
   }
@@ -124,7 +139,8 @@ export class ObjectEncoder {
     }
   }
 
-  #encoderWith(identity: boolean | undefined): Encoder {
+  #encoderWith(identity: boolean | undefined, isForCall = false): Encoder {
+    this.#encoder.isForCall = isForCall;
     this.#encoder.identity = typeof identity === "boolean" ? identity : this.#identity;
     return this.#encoder;
   }

@@ -73,7 +73,7 @@ export interface ValueAccess {
     ObjectCodec,
     "preserve" | "decodeInline" | "decodeMessage" | "importWith" | "busy" | "reentrant"
   > & {
-    readonly encoder: Pick<ObjectEncoder, "encodeCopy" | "withEncoded">;
+    readonly encoder: Pick<ObjectEncoder, "encodeCopy" | "withEncoded" | "withEncodedForCall">;
     readonly decoder: Pick<
       ObjectDecoder,
       "recording" | "withLongMessages" | "decodeWith" | "disallowUserCode" | "resolveOptions"

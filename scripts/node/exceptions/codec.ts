@@ -9,6 +9,7 @@ export const FILES: ExceptedFiles = {
   "spec/capture/start.spec.ts": "only Bun's plugin keeps a log of a program's files",
   "spec/codec/alone.spec.ts": "it lists the loaded source files, and Node.js runs a bundle",
   "spec/codec/automatic/class-state.spec.ts": "it starts both runtimes itself",
+  "spec/codec/automatic/constants.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/copies.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/defaults.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/load-order.spec.ts": "it starts both runtimes itself",
@@ -17,6 +18,7 @@ export const FILES: ExceptedFiles = {
   "spec/codec/automatic/refusals.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/sentinels.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/stability.spec.ts": "it starts both runtimes itself",
+  "spec/codec/wire/retained-strings.spec.ts": "it starts both runtimes itself",
 };
 
 /** Without their prototypes, V8 offers no cheap test for these classes. */

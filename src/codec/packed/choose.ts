@@ -27,6 +27,8 @@ export const MIN_ELEMENTS = 16;
 const MIN_RECORDS = 64;
 /** Minimum length for packing records that are mixed with other values; see `suitsShapes`. */
 const MIN_MIXED_RECORDS = 512;
+/** With fewer records for each of their keys, packing saves only bytes, and no time. */
+const MIN_CALL_RECORDS_PER_KEY = 16;
 const MAX_TUPLE_LENGTH = 32;
 /**
  * Maximum depth of packed lists with `identity: false`. A cycle is then detected only by its depth, and until then each
@@ -55,6 +57,7 @@ export function choosePacker(encoder: ValueEncoder, values: List, count: number,
   if (kind === "string") return stringPacker;
   if (kind === "date") return isSerialized(EngineDate.prototype) ? null : datePacker;
   if (kind === "other" || (isFormat2 && suitsShapes(sample, kind, count))) return null;
+  if (encoder.isForCall && count < kind.length * MIN_CALL_RECORDS_PER_KEY) return null;
   return areRecordKeys(kind) && mayNest(encoder, depth) ? new RecordPacker(kind) : null;
 }
 

@@ -1,9 +1,10 @@
 import { copyBytes } from "../../runtime/core/copy-bytes.ts";
+import { MAX_UTF8_RATIO } from "../../runtime/values/values.ts";
 import * as c from "./constants.ts";
 import type { DeferredChunks } from "./deferred-chunks.ts";
 import { EncodeError } from "./errors.ts";
 import { Rewrites } from "./rewrites.ts";
-import { utf8Length, utf8Write } from "./text.ts";
+import { ucs2Write, utf8Length, utf8Write } from "./text.ts";
 
 /** Byte arrays of this size or more are copied only at the end, straight into the result, which saves one copy. */
 const MIN_DEFERRED_BYTES = 1 << 14;
@@ -19,6 +20,9 @@ const SMALL_BYTES = 1000;
 const LOOP_BYTES = 24;
 /** Up to this length, copying an ASCII string in a loop is faster than a native call. */
 const LOOP_UNITS = 20;
+/** In a call, strings of these lengths are written as UTF-16 if that is faster. It may double their size. */
+const MIN_WIDE_UNITS = 1024;
+const MAX_WIDE_UNITS = 1 << 20;
 
 /** When a message grows past this size, the output checks whether its strings will exceed the size limit. */
 const LARGE_BYTES = 1 << 27;
@@ -58,6 +62,8 @@ export class Output {
   protected stringsCounted = false;
   /** Whether `bytes` is the caller's memory, which cannot grow. */
   protected fixed = false;
+  /** @internal Whether the message is an argument or a result of a call, for which time matters more than size. */
+  isForCall = false;
   /** Large chunks to copy at the end; null if everything must be written immediately. */
   protected deferredChunks: DeferredChunks | null = null;
   private readonly exceeds: SizeCheck;
@@ -245,7 +251,13 @@ export class Output {
   }
 
   private writeLongString(text: string, p: number): number {
-    const q = this.writeUtf8(text, p);
+    const { length } = text;
+    const isWide =
+      this.isForCall &&
+      length >= MIN_WIDE_UNITS &&
+      length <= MAX_WIDE_UNITS &&
+      utf8Length(text) > length * MAX_UTF8_RATIO;
+    const q = isWide ? -1 : this.writeUtf8(text, p);
     return q < 0 ? this.writeWideText(text, p) : q;
   }
 
@@ -296,14 +308,12 @@ export class Output {
     return p + 5;
   }
 
-  /** Writes a string with a lone surrogate as little-endian UTF-16. */
+  /** Writes a string as little-endian UTF-16, which takes no conversion, and preserves lone surrogates. */
   private writeWideText(text: string, p: number): number {
     const length = text.length;
-    let q = this.writeExtHeader(c.EXT_WIDE_TEXT, length * 2, p);
+    const q = this.writeExtHeader(c.EXT_WIDE_TEXT, length * 2, p);
     this.ensure(q, length * 2);
-    const view = this.view;
-    for (let i = 0; i < length; i++, q += 2) view.setUint16(q, text.charCodeAt(i), true);
-    return q;
+    return q + ucs2Write.call(this.bytes, text, q, length * 2);
   }
 
   writeArrayHeader(count: number, p: number): number {

@@ -16,6 +16,12 @@ export const SMALL_WINDOW_BYTES = 240;
 export const utf8Slice = Buffer.prototype.utf8Slice as (this: Uint8Array, start: number, end: number) => string;
 /** Decodes bytes that are known to be ASCII. */
 export const latin1Slice = Buffer.prototype.latin1Slice as (this: Uint8Array, start: number, end: number) => string;
+export const ucs2Write = Buffer.prototype.ucs2Write as (
+  this: Uint8Array,
+  text: string,
+  at: number,
+  size: number,
+) => number;
 export const latin1Write = Buffer.prototype.latin1Write as (this: Uint8Array, text: string, offset: number) => number;
 const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 

@@ -48,3 +48,5 @@ export function truncateToWidth(text: string, width: number): string {
 }
 
 export const RUNTIME_ERRORS: typeof portable.RUNTIME_ERRORS = {};
+
+export const MAX_UTF8_RATIO: typeof portable.MAX_UTF8_RATIO = 1;

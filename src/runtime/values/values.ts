@@ -37,3 +37,6 @@ export const RUNTIME_ERRORS: Readonly<Record<string, Readonly<Record<string, () 
     SQLiteError: () => Bun.SQL.SQLiteError,
   },
 };
+
+/** With more bytes of UTF-8 for each code unit, copying a string as UTF-16 is faster than converting it. */
+export const MAX_UTF8_RATIO: number = 1.5;

@@ -166,7 +166,7 @@ export class PendingObjects {
   // Stores a small value right away. For any other, returns the encoded object.
   #beginFulfil(ref: ObjectRef, value: unknown, inline?: Inliner): boolean | EncodedObject {
     if (this.#codec.busy) return this.#codec.reentrant(() => this.#beginFulfil(ref, value, inline));
-    const encoded = this.#codec.encoder.encodeSmall(value);
+    const encoded = this.#codec.encoder.encodeForCall(value);
     if (typeof encoded === "number" && encoded <= MAX_INLINE_BYTES && inline?.(this.#codec.takeInline(encoded)))
       return true;
     if (typeof encoded === "number" && encoded <= SMALL_BYTES) {

@@ -242,7 +242,7 @@ export class Writer {
     const codec = this.#codec;
     if (codec.busy) return codec.reentrant(() => this.putWhenFits(value, options, modeFor));
     try {
-      const encoded = codec.encoder.encodeSmall(value);
+      const encoded = codec.encoder.encodeForCall(value);
       const mode = modeFor?.(typeof encoded === "number" ? encoded : payloadBytes(encoded)) ?? "wait";
       if (mode === "copy") return new EncodedCopy(objectOf(this.#segment, encoded, 0));
       if (typeof encoded === "number") {

@@ -57,7 +57,7 @@ export class ItemCapture {
   #asList(value: unknown, index: number): CapturedItem {
     const { codec, writer } = valuesOf(this.#pool.store);
     try {
-      return codec.encoder.withEncoded(this.#pool.listOf([value]), encoded => {
+      return codec.encoder.withEncodedForCall(this.#pool.listOf([value]), encoded => {
         const bytes = payloadBytes(encoded);
         const ref = bytes >= MIN_STORED_BYTES && bytes <= this.#bytesLeft ? writer.tryPut(encoded) : undefined;
         if (ref !== undefined) this.#bytesLeft -= bytes;

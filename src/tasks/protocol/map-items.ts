@@ -24,7 +24,7 @@ export type ChunkResult = [records: Uint8Array, last?: Packed];
 
 /** Encodes a value by itself, and passes the message to `use`. Returns undefined if it has large buffers, refs or parts. @throws EncodeError */
 export function pack<T>(store: Store, value: unknown, use: (scratch: Uint8Array) => T): T | undefined {
-  return valuesOf(store).codec.encoder.withEncoded(value, ({ inband, buffers, references }) =>
+  return valuesOf(store).codec.encoder.withEncodedForCall(value, ({ inband, buffers, references }) =>
     buffers.length + references.length === 0 ? use(inband) : undefined,
   );
 }
