@@ -134,6 +134,12 @@ export class Scorer {
     for (;;) yield await perform(step);
   }
 
+  /** Yields `count` times, and then performs the step. */
+  async *repeat({ count, ...step }: Step & { count: number }): AsyncGenerator<number> {
+    for (let i = 0; i < count; i++) yield step.value;
+    await perform(step);
+  }
+
   *upTo(count: number): Generator<number> {
     for (let i = 0; i < count; i++) yield i;
   }

@@ -125,6 +125,46 @@ export function testGroups(poolOf: () => PoolClient, newFile: () => string, plac
     expect(String((await group.place()).pid)).toBe(linesIn(log)[0]!);
   }, 60_000);
 
+  test("a job goes on after items that throw, crash or hang, and the timeout of a whole map frees its actor", async () => {
+    await using group = await create({ concurrency: 2, restarts: Infinity, idempotent: true });
+    const [log, gate] = [newFile(), newFile()];
+    const faults = [{ fails: true }, { log: newFile(), deaths: Infinity }, { log, gate, isDeaf: true }];
+    const steps = range(12).map(value => ({ value, ...faults[value / 4] }));
+    const errors: unknown[] = [];
+    const onError = (error: { index?: number; name: string }) => void errors.push([error.index, error.name]);
+    const values = await Array.fromAsync(
+      poolOf().mapIterable(group.with({ timeout: 1500 }).call.step, steps, { onError }),
+    );
+    expect(values).toEqual(range(12).filter(value => value % 4 !== 0));
+    expect(errors).toEqual([
+      [0, "TaskError"],
+      [4, "ActorDiedError"],
+      [8, "TaskCancelledError"],
+    ]);
+
+    await group[Symbol.asyncDispose]();
+    await using one = await create({ size: 1, idempotent: true });
+    const stuck = poolOf().map(one.call.step, [{ value: 0, log, gate, blocks: true }], { timeout: 500 });
+    expect([await errorOf(stuck), await one.step({ value: 1 })]).toEqual([expect.any(TaskCancelledError), 1]);
+  }, 60_000);
+
+  test("the timeout of a generator in a map excludes its pauses, and keeps what it has yielded", async () => {
+    await using group = await create({ size: 1, concurrency: 3 });
+    const hangs = { log: newFile(), gate: newFile(), isDeaf: true };
+    const items = [
+      { value: 0, count: 200 },
+      { value: 1, count: 2, ...hangs },
+      { value: 2, count: 0, ...hangs },
+    ];
+    const [values, failed]: [number[], unknown[]] = [[], []];
+    const onError = (error: Error) => void failed.push(error.message);
+    for await (const value of poolOf().mapIterable(group.with({ timeout: 2000 }).call.repeat, items, { onError }))
+      if (values.push(value) === 1) await Bun.sleep(2200);
+    writeFileSync(hangs.gate, "");
+    expect(values).toEqual([...Array(200).fill(0), 1, 1]);
+    expect(failed).toEqual(Array(2).fill(expect.stringContaining("longer than 2000 ms")));
+  }, 60_000);
+
   test("a group runs other calls at most once, and works while an actor lives", async () => {
     await using group = await create();
     const [log, bad] = [newFile(), newFile()];

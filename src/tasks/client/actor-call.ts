@@ -59,7 +59,11 @@ export function checkCallOptions(options: ActorCallOptions | undefined): CallLim
 }
 
 /** The part of an argument list that limits how long its call runs. */
-export function runLimitOf({ timeoutMs = Infinity }: CallLimits = {}): { timeoutMs: number } | undefined {
+export function runLimitOf({
+  timeoutMs = Infinity,
+}: {
+  timeoutMs?: number | undefined;
+} = {}): { timeoutMs: number } | undefined {
   return timeoutMs === Infinity ? undefined : { timeoutMs };
 }
 

@@ -504,7 +504,9 @@ export abstract class PoolClient implements TaskPool {
     const [context, caller, actorCall] = [captureContext(), currentCaller(), currentContext()?.call];
     const sharedRefs = settings.args.filter(isRef);
     const runLimit = runLimitOf(limits);
-    const common = runLimit ? { ...extras, ...runLimit } : extras;
+    // An idempotent group also stops a call that has outlasted its whole map.
+    const limit = runLimit ?? (isIdempotent ? runLimitOf(settings) : undefined);
+    const common = limit ? { ...extras, ...limit } : extras;
     const isGenerator = actor.generators?.includes(method) === true;
     const base = { name: method, key: keyOf(actor), priority: 0, actor, resultCount: isGenerator ? 2 : 1 };
     const submit = (
