@@ -162,7 +162,7 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
     }
   }
 
-  /** @internal For a caller that enforces limits itself, because an actor is never killed for exceeding them. */
+  /** @internal For a caller that enforces limits itself, because the actor may ignore them and go on. */
   limited(): { end: ObjectRef; interrupt: () => void } {
     const interrupt = () => {
       this.#isInterrupted = true;
