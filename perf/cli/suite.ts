@@ -39,6 +39,7 @@ const ORDER = [
   "everyday",
   "messages",
   "records",
+  "tasks-callers",
   "pauses",
   "crowded",
   "contention",
