@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { forgetBirth, recordOwnInode } from "../support/file-identity.ts";
+import { forgetBirth, prolongPeerPins, recordOwnInode } from "../support/file-identity.ts";
 
 /** The state of a recorded store just before its process exited. */
 export interface Facts {
@@ -110,6 +110,7 @@ export class Release {
     if (this.isAtLeast("0.10")) {
       recordOwnInode(file);
       forgetBirth(file);
+      prolongPeerPins(file);
     }
     return file;
   }
