@@ -11,6 +11,7 @@ import {
   TaskError,
   task,
 } from "../../../src/tasks/index.ts";
+import { Model } from "../../server/monitored-tasks.ts";
 import { collected } from "../../store/fresh.ts";
 import { withoutDirectory } from "../../support/directory.ts";
 import { scaled } from "../../support/long.ts";
@@ -51,6 +52,30 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     expect(pool.progress()).toEqual({ waiting: 0, running: 0, done: 2, failed: 1 });
     expect(await reportOf(second)).toMatchObject({ done: 2 });
   });
+
+  test("count a group's calls once across the nodes, and list a failed item's index at its caller's node", async () => {
+    await using group = await Model.createGroup({ size: 2, cpus: 1 });
+    const items = Array.from({ length: 20 }, (_, i) => (i % 5 === 0 ? "bad" : "good"));
+    await pool.map(group.call.embed, items, { onError: () => {} });
+    await group
+      .with({ timeout: 50 })
+      .embed("late", join(own.path, "never"))
+      .catch(() => {});
+    const read = async () => {
+      const rows = (await Promise.all([first, second].map(reportOf))).flatMap(({ calls }) => calls);
+      const ours = rows.filter(({ task }) => task === "Model.embed");
+      const states = ["waiting", "running", "succeeded", "failed", "cancelled"] as const;
+      const recent = await first.server.fetch("/v1/stores/main/tasks/recent");
+      const { failures } = (await recent.json()) as { failures: { index?: number }[] };
+      return {
+        counts: states.map(state => ours.reduce((sum, row) => sum + row[state], 0)),
+        indexes: failures.flatMap(({ index }) => index ?? []).sort((a, b) => a - b),
+      };
+    };
+    const expected = { counts: [0, 0, 16, 5, 0], indexes: [0, 5, 10, 15] };
+    await until(async () => Bun.deepEquals(await read(), expected)).catch(() => {});
+    expect(await read()).toEqual(expected);
+  }, 60_000);
 
   test("run on the node that holds the most bytes of their arguments", async () => {
     const rows = second.store.put(new Float64Array(1_000_000).fill(2), { pin: true });
