@@ -313,7 +313,7 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
    */
   progress(): Progress;
   /**
-   * Returns when and where the server's last 10,000 tasks ran, for all clients, in Chrome's trace event format.
+   * Returns when and where the server's last 10,000 tasks and actor calls ran, for all clients, in Chrome's trace event format.
    *
    * @throws (rejects) NodeUnavailableError if the server has stopped and does not come back in time.
    * @example

@@ -47,6 +47,11 @@ function printCancelled({ id, task, state }: CancelledTask): void {
   print(printable(`Task ${task} (${id}) ${OUTCOMES[state]}.`));
 }
 
+function printTable(columns: string[], rows: (string | number)[][]): void {
+  const texts = rows.map(row => row.map(String));
+  if (rows.length > 0) print(`${printableTable(columns, texts)}\n`);
+}
+
 async function list(options: Options): Promise<void> {
   const report = await reportOf(options, options.limit);
   if (options.json) {
@@ -57,14 +62,6 @@ async function list(options: Options): Promise<void> {
   const { waiting, running, done, failed, cancelled, calls, groups, deaths, workers, tasks: found } = report;
   const finished = `${done - failed - cancelled} done, ${failed} failed, ${cancelled} cancelled`;
   print(`${waiting} waiting, ${running} running, ${finished}\n`);
-  const printTable = (columns: string[], rows: (string | number)[][]) =>
-    rows.length > 0 &&
-    print(
-      `${printableTable(
-        columns,
-        rows.map(row => row.map(String)),
-      )}\n`,
-    );
   printTable(
     ["CALLS OF", "WAITING", "RUNNING", "DONE", "FAILED", "CANCELLED", "MEDIAN"],
     calls.map(({ task, waiting, running, succeeded, failed, cancelled, medianMs }) => [
