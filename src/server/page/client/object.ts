@@ -1,7 +1,7 @@
 import type { Preview } from "../../preview/types.ts";
 import { change, get, showRefusal, storePath } from "./api.ts";
 import { holdersOf } from "./cluster.ts";
-import { ApiError } from "./connection.ts";
+import { ApiError, untilOutage } from "./connection.ts";
 import type { ObjectDetails, Process, Related } from "./data.ts";
 import { button, confirmed, el, facts, failure, fields, labelled, onTyped, searchFields, table } from "./elements.ts";
 import { reasonsOf, titleOf } from "./objects.ts";
@@ -53,7 +53,7 @@ async function show(context: ViewContext, restore: boolean): Promise<void> {
       ...(object.site !== undefined && { "Call site": el("code", {}, object.site) }),
       Ref: el("code", {}, object.ref),
     }),
-    actions(context, object, spillDirectories > 0),
+    actions(context, details, spillDirectories > 0),
     el("h2", {}, object.entry?.isError ? "Cached error" : "Value"),
     // Use the ref, so that an entry is of the version that the page describes.
     ...valueSection(context, value, entry => previewOf({ name: object.ref, entry })),
@@ -146,7 +146,8 @@ function freeText({ object, containedIn }: ObjectDetails): string {
   return `${about} This breaks what contains it: ${titles.join(", ")}.`;
 }
 
-function actions(context: ViewContext, row: ObjectDetails["object"], canSpill: boolean): HTMLElement {
+function actions(context: ViewContext, details: ObjectDetails, canSpill: boolean): HTMLElement {
+  const { object: row } = details;
   const { store, container } = context;
   const status = el("div", { role: "status" });
   const run = async (question: string, about: string, action: string, method: string, rest: string, query = {}) => {
@@ -185,7 +186,8 @@ function actions(context: ViewContext, row: ObjectDetails["object"], canSpill: b
   };
   const free = async () => {
     // It may have got containers since the page was drawn.
-    const about = freeText(await get(storePath(store, "preview", { name: row.ref }), context.signal));
+    const path = storePath(store, "preview", { name: row.ref });
+    const about = freeText(untilOutage().aborted ? details : await get(path, context.signal));
     if (await run(`Free ${titleOf(row)}?`, about, "Free", "DELETE", "objects")) showRemoved("was freed");
   };
   const refresh = () => void show(context, false).catch(error => status.replaceChildren(failure(error)));
