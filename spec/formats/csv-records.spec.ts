@@ -3,32 +3,10 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { SharedMap } from "../../src/collections/index.ts";
-import { type Chunks, chunksIn, openInput } from "../../src/formats/chunks.ts";
+import type { Chunks } from "../../src/formats/chunks.ts";
 import { RowReader } from "../../src/formats/csv-rows.ts";
-import { type CollectionRequest, readCollection } from "../../src/formats/read-collection.ts";
 import fc from "../support/fast-check.ts";
-
-type Request = Partial<CollectionRequest>;
-
-async function readValue(input: string | Uint8Array | Chunks, request: Request) {
-  const chunks = typeof input === "string" || input instanceof Uint8Array ? chunksIn(Buffer.from(input)) : input;
-  return await readCollection(await openInput(chunks), {
-    as: "list",
-    key: undefined,
-    path: undefined,
-    sorted: false,
-    format: "csv",
-    source: "input",
-    option: (name, value) => `--${name}${value === undefined ? "" : ` ${value}`}`,
-    howToRead: format => `use ${format}`,
-    howToConvert: () => "convert it",
-    ...request,
-  });
-}
-
-async function read(input: string | Uint8Array, request: Request = {}): Promise<unknown[]> {
-  return [...((await readValue(input, request)).value as Iterable<unknown>)];
-}
+import { type Request, read, readValue } from "./read-csv.ts";
 
 const Papa = require("papaparse") as { parse(text: string, options: object): { data: unknown[] } };
 
@@ -173,13 +151,14 @@ test.each<Case>([
   ["5 Feb\n27 Mar\n", {}, "--no-header", NO_HEADER, [{ _1: "5 Feb" }, { _1: "27 Mar" }]],
   ["land,1990\nDE,1\n", {}, "--header", { header: true }, [{ land: "DE", 1990: "1" }]],
   [
-    "a,n\nb,1\nTotal,1\n",
+    "a,n\nb,1\nc,4\nTotal,5\n",
     {},
-    'line 3: the row has "Total"',
+    'line 4: the row has "Total"',
     HEADER,
     [
       { a: "b", n: "1" },
-      { a: "Total", n: "1" },
+      { a: "c", n: "4" },
+      { a: "Total", n: "5" },
     ],
   ],
   ["id\n1\n", SET, "--header", HEADER, ["1"]],
@@ -344,7 +323,7 @@ test.each<Case>([
   ["For:,Sales\nk,n\na,1\n", KEYED, "a title, add --skip-line 1,", skip("1"), [["a", { k: "a", n: "1" }]]],
   ["k,n\na,1\nAll of it is provisional.,\n", {}, "a note: add --skip-line 3,", skip("3"), [{ k: "a", n: "1" }]],
   ["k,n\na,1\n,\nUpdated:,May\nBy:,Ann\n", {}, "a note: add --skip-line 4-5,", skip("4-5"), [{ k: "a", n: "1" }]],
-  ["k,n\na,1\nTotal,1\n", {}, "add --skip-line 3,", skip("3"), [{ k: "a", n: "1" }]],
+  ["k,n\n7,1\nTotal,\n", {}, "add --skip-line 3,", skip("3"), [{ k: "7", n: "1" }]],
   [
     "k,n\na,1\n\nBy Ann,\n",
     {},
@@ -393,7 +372,7 @@ test.each<[footer: string, lines: string]>([
   }
 });
 
-test("a note needs either a label or an empty row above it, also after a long table", async () => {
+test("a note is found with or without an empty row above it, also after a long table", async () => {
   const table = `k,n\n${"a,1\n".repeat(20_000)}`;
   await expect(read(`${table}Source: us,\n`)).rejects.toThrow("--skip-line 20002,");
   await expect(read(`${table}\nCounted by us, in May\n`)).rejects.toThrow("--skip-line 20003,");

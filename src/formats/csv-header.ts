@@ -6,12 +6,17 @@ export type Options = { readonly nulls?: Cells | undefined };
 export const MAX_TITLE_LINES = 30;
 /** How many rows are compared with the header, and how many records of a map with those that are merged into it. */
 export const SAMPLE_SIZE = 100;
+/** Matches text that starts with a footnote's symbol, or has a label before a colon. */
+export const MARKED = /^(?:[*#]+ |[©※])|:(?: |$)|：/;
+/** With more lines, pairs of text above an empty row are taken for records. */
+const MAX_TEXT_TITLE_LINES = 5;
+const MAX_YEARS_APART = 20;
 /** Matches a number, date or amount, a boolean, an email address or a URL. */
 const VALUE = /^(?=.*\d)\P{L}+$|^(?:true|false)$|\S@\S|:\/\//iu;
 /** Matches the usual placeholders, which occur in columns of any type. */
 const PLACEHOLDER = /^(?:#?n\/?a|nan|null|none|unknown|-?inf|\\n|[-?.]*)$/i;
 /** Matches a name that cannot be a number or a code in another spelling, as `1e5` and `C17` can. */
-const PLAIN_NAME = /^\D+$|^\p{L}{3}/u;
+export const PLAIN_NAME = /^\D+$|^\p{L}{3}/u;
 /** Matches a year, alone or in a date. */
 const PERIOD = /^(?:\d\d?\.\d\d?\.|(?:\d\d?[-/]){0,2})(?:19|20)\d\d(?:[-/]\d\d?){0,2}$/;
 
@@ -29,31 +34,45 @@ export function dataIn(names: Cells, rows: readonly Cells[], options: Options): 
   });
 }
 
-/** Whether a word is above a column of values, or successive years or dates are above numbers. */
+/** Whether a word is above a column of values, or dates or a series of years are above numbers. */
 export function isHeader(names: Cells, rows: readonly Cells[], options: Options): boolean {
   const columns = names.map((_, i) => columnOf(rows, i, options));
   const periods = names.filter((name, i) => isPeriod(name, columns[i]!)).map(Number);
-  const hasWord = names.some((name, i) => PLAIN_NAME.test(name) && isCaption(name, columns[i]!, options));
-  return hasWord || periods.some((year, i) => i > 0 && (Number.isNaN(year) || Math.abs(year - periods[i - 1]!) === 1));
+  const words = new Set(names.filter((name, i) => PLAIN_NAME.test(name) && isCaption(name, columns[i]!, options)));
+  const steps = periods.slice(1).map((year, i) => year - periods[i]!);
+  const isSeries = steps.some((step, i) => step !== 0 && step === steps[i + 1] && Math.abs(step) <= MAX_YEARS_APART);
+  if (isSeries || words.size > 1 || words.has(names[0]!)) return true;
+  // One word may be a gap in a record, and one or two years may be amounts.
+  if (names.some((name, i) => +name > 0 && periods.includes(+name) && mayBeAmong(+name, columns[i]!))) return false;
+  return words.size > 0 || steps.some(step => Number.isNaN(step) || Math.abs(step) === 1);
 }
 
-/** Returns the index of the last row that passes for a header and starts a column of values where it `may`, or -1. */
+/**
+ * Returns the index of the last row that passes for a header where it `may`, or -1. It must start a column of values. If
+ * it follows one of the `gaps`, it may instead start a wider table, or a longer one after a few pairs or other types.
+ */
 export function lastHeaderIn(
   rows: readonly Cells[],
   options: Options,
   may = (_row: Cells, _i: number) => true,
+  gaps: readonly number[] = [],
 ): number {
   return rows.slice(0, MAX_TITLE_LINES).findLastIndex((names, at) => {
-    const [above, below] = [rows.slice(1, at), rows.slice(at + 1)];
-    const startsValues = (name: string, i: number) =>
-      isCaption(name, columnOf(below, i, options), options) &&
-      !above.some(cells => VALUE.test(cells[i] ?? "") || cells.join() === names.join());
-    return names.some((name, i) => may(names, i) && startsValues(name, i)) && !dataIn(names, below, options);
+    const [above, below, isApart] = [rows.slice(1, at), rows.slice(at + 1), at > 1 && gaps.includes(at)];
+    const width = Math.max(...rows.slice(0, at).map(cells => cells.findLastIndex(Boolean) + 1));
+    const isShort = at === gaps.at(-1) && at <= Math.min(below.length, MAX_TEXT_TITLE_LINES) && width === 2;
+    const starts = (name: string, i: number) => {
+      const [had, has] = [above, below].map(part => part.some(cells => VALUE.test(cells[i] ?? "")));
+      if (isCaption(name, columnOf(below, i, options), options)) return isApart || !had;
+      return isApart && below.length >= at - 1 && (isShort || (i >= width && name !== "") || (had! && !has));
+    };
+    const isRepeated = rows.slice(0, at).some(cells => cells.join() === names.join());
+    return !isRepeated && names.some((name, i) => may(names, i) && starts(name, i)) && !dataIn(names, below, options);
   });
 }
 
 /** Whether `name` is a word, and `cells` are all values. */
-export function isCaption(name: string, cells: Cells, options: Options): boolean {
+function isCaption(name: string, cells: Cells, options: Options): boolean {
   return !VALUE.test(name) && !isMissing(name, options) && cells.length > 0 && cells.every(cell => VALUE.test(cell));
 }
 
@@ -76,6 +95,13 @@ export function kindOf(cell: string): string {
 function isPeriod(name: string, cells: Cells): boolean {
   const count = cells.filter(cell => kindOf(cell) === "0" && !PERIOD.test(cell)).length;
   return PERIOD.test(name) && count >= Math.max(1, cells.filter(cell => PERIOD.test(cell)).length);
+}
+
+/** Whether a column has an integer of the same order of magnitude as `year`, and no number that is far from that. */
+function mayBeAmong(year: number, cells: Cells): boolean {
+  const numbers = cells.map(cell => Math.abs(+cell)).filter(Boolean);
+  const isWithin = (factor: number, n: number) => n < year * factor && year < n * factor;
+  return numbers.some(n => Number.isInteger(n) && isWithin(10, n)) && numbers.every(n => isWithin(1000, n));
 }
 
 /** Whether a number and its neighbours ascend as labels do: like `1,2` or `50,100`, or further and unlike the records. */

@@ -1,61 +1,79 @@
-/** Recognizes the rows around a CSV table that are not part of it: titles, notes and totals. */
-import { type Cells, columnOf, isCaption, isMissing, kindOf, type Options, SAMPLE_SIZE } from "./csv-header.ts";
+/** Recognizes the notes and totals that follow a CSV table, by their shape and types. */
+import {
+  type Cells,
+  columnOf,
+  isMissing,
+  kindOf,
+  MARKED,
+  type Options,
+  PLAIN_NAME,
+  SAMPLE_SIZE,
+} from "./csv-header.ts";
 import { type Row, trimmed } from "./csv-rows.ts";
 
-/** Matches the label that a spreadsheet gives a row of sums. */
-const TOTAL = /^(?:(?:grand |sub)?totals?|sum|summe|gesamt)[\s:]*$/i;
-const LABEL = /^(?:[*#]+ |©|(?:data |foot)?(?:sources?|notes?|quellen?|hinweise?) ?:)/i;
-const SENTENCE = /^(?:\S+ +){3}\S.*\.$/;
-/** Matches a phrase such as `Last updated`, but not a name such as `New York`. */
-const PHRASE = /:$|^\p{Lu}.* \p{Ll}/u;
-/** What tells styles of text apart: the number of words, their case, digits, and final punctuation. */
-const TRAITS = [/ /, / .* /, PHRASE, /\p{Ll}/u, /\d/, /[.:)]$/];
-/** Text may be this much longer than the other cells of its style. */
-const MAX_EXTRA_LENGTH = 4;
-/** After this many records with several cells, a row with only one is no record by chance. */
-const MIN_FULL_RECORDS = 8;
+/** The forms that set text apart from a column in which no cell has them: a mark, a phrase, several words, and digits or symbols. */
+const FORMS = [MARKED, /^\p{Lu}.* \p{Ll}/u, / .* /, /^\P{L}|\d/u];
+/** Text that is alone in its row may have this many bytes more than the longest cell above; twice as many in a pair. */
+const MAX_EXTRA_BYTES = 4;
+/** After this many fuller records, a row with one cell is no record by chance: without and with an empty row. */
+const MIN_FULL = [8, 3];
+/** The share by which a total may differ from the sum of its rounded parts. */
+const MAX_ROUNDING = 0.002;
 /** How many of the last paragraphs are judged, and how many rows of each. */
 const MAX_JUDGED = 20;
 
-export function isLabelled(row: Row): boolean {
-  return LABEL.test(trimmed(row).find(Boolean) ?? "");
-}
-
-/** Returns the totals or notes that `rows` end with. Notes follow an empty row or a marker, and are unlike the records. */
-export function footerIn(rows: readonly Row[], options: Options): readonly Row[] {
+/** Returns the totals and notes that `rows` end with. `sums` has the sums of the columns above `rows`. */
+export function footerIn(rows: readonly Row[], sums: number[], options: Options): readonly Row[] {
   const table = rows.map(trimmed);
-  const [total, label, sentence] = [TOTAL, LABEL, SENTENCE].map(mark => table.findIndex(([cell]) => mark.test(cell!)));
-  const isStart = (at: number) => rows[at]!.isApart || at === label || (at === sentence && isLone(table[at]!));
-  const starts = [...rows.keys().filter(at => at > 0 && isStart(at)), rows.length].slice(-MAX_JUDGED);
+  const noteAfter = (end: number, isApart: boolean) => (cells: Cells) =>
+    isNote(cells, table.slice(Math.max(0, end - SAMPLE_SIZE), end), isApart, options);
+  const starts = [...rows.keys().filter(at => at > 0 && rows[at]!.isApart), rows.length].slice(-MAX_JUDGED);
   let end = starts[0]!;
-  for (const [i, start] of starts.slice(0, -1).entries()) {
-    const records = table.slice(Math.max(0, end - SAMPLE_SIZE), end);
-    const paragraph = table.slice(start, starts[i + 1]).slice(0, MAX_JUDGED);
-    // The empty row breaks a tie.
-    const votes =
-      2 * paragraph.filter(cells => isForeign(cells, records, options)).length + Number(rows[start]!.isApart);
-    if (votes <= paragraph.length) end = starts[i + 1]!;
+  for (const [i, stop] of starts.slice(1).entries()) {
+    const paragraph = table.slice(starts[i], stop).slice(0, MAX_JUDGED);
+    if (2 * paragraph.filter(noteAfter(end, true)).length < paragraph.length) end = stop;
   }
-  const [name = "", ...sums] = table.at(-1)?.filter(cell => !isMissing(cell, options)) ?? [];
-  return rows.slice(total === end - 1 && end === rows.length && isCaption(name, sums, options) ? total : end);
+  const startsFooter = (at: number) =>
+    table.slice(at + 1, end).every(noteAfter(at, false)) &&
+    (noteAfter(at, false)(table[at]!) || (at > 1 && isTotal(table[at]!, table.slice(0, at), [...sums])));
+  return rows.slice(table.keys().find(at => at >= end || (at >= end - MAX_JUDGED && startsFooter(at))) ?? end);
 }
 
-/** Whether at least half of a row's cells are unlike all that the `records` have in the same column. */
-function isForeign(cells: Cells, records: readonly Cells[], options: Options): boolean {
-  const filled = [...cells.entries().filter(([, cell]) => !isMissing(cell, options))];
-  const foreign = filled.filter(([i, cell]) => {
-    const column = columnOf(records, i, options);
-    const isAlike = (other: string) =>
-      i === 0 && PHRASE.test(cell) ? PHRASE.test(other) : kindOf(other) === kindOf(cell);
-    if (kindOf(cell) !== "text" || !isLone(cells)) return column.length > 0 && !column.some(isAlike);
-    // Text that is alone in its row has only its style to show.
-    const peers = column.filter(other => TRAITS.every(trait => trait.test(other) === trait.test(cell)));
-    const isUsual = records.some(isLone) || (records.length < MIN_FULL_RECORDS && 2 * peers.length >= column.length);
-    return (!isUsual && !column.includes(cell)) || peers.every(other => cell.length > other.length + MAX_EXTRA_LENGTH);
-  });
-  return LABEL.test(cells[0]!) || 2 * foreign.length >= Math.max(1, filled.length);
+/** Whether a row has two signs of a note: other types, another form, and gaps or an empty row above it. */
+function isNote(cells: Cells, records: readonly Cells[], isApart: boolean, options: Options): boolean {
+  const filled = [...cells.keys().filter(i => !isMissing(cells[i]!, options))];
+  const columns = cells.map((_, i) => columnOf(records, i, options));
+  const foreign = filled.filter(i => columns[i]![0] && !columns[i]!.some(cell => kindOf(cell) === kindOf(cells[i]!)));
+  const [first = "", column = []] = [cells[filled[0]!], columns[filled[0]!]];
+  const [count = 0, ...counts] = [cells, ...records].map(row => row.filter(Boolean).length);
+  const isText = column.length > 0 && kindOf(first) === "text" && !column.includes(first);
+  const [least, most] = [Math.min(...counts), Math.max(...counts)];
+  const slack = isApart || most > 2 ? MAX_EXTRA_BYTES : 2 * MAX_EXTRA_BYTES;
+  const isLong = count === 1 && column.every(cell => Buffer.byteLength(first) > Buffer.byteLength(cell) + slack);
+  const hasForm = isLong || FORMS.some(form => form.test(first) && !column.some(cell => form.test(cell)));
+  const isLabel = foreign[0] === 0 && PLAIN_NAME.test(first);
+  const hasGaps = isLabel ? count < most : count < least && 2 * count <= most;
+  const isLone = count === 1 && least > (isApart ? 1 : 2) && records.length >= MIN_FULL[+isApart]!;
+  // A word among values in the first column, together with another cell of the wrong type, is evidence enough.
+  const types = isLabel && foreign[1] && records[1] ? 2 : +(2 * foreign.length >= Math.max(1, filled.length));
+  return types + +(isText && (hasForm || isLone)) + +(isApart || hasGaps) >= 2;
 }
 
-function isLone(cells: Cells): boolean {
-  return cells.filter(Boolean).length === 1;
+/** Whether a row has a new label, and half of its numbers are sums of several others. 3 also just follows 1 and 2. */
+function isTotal(cells: Cells, records: readonly Cells[], sums: number[]): boolean {
+  for (const record of records) addTo(sums, record);
+  const isSum = (n: number, i: number) => Math.abs(n / amountOf(cells[i]!) - 1) < MAX_ROUNDING;
+  const numbers = [...cells.keys().filter(i => amountOf(cells[i]!) !== 0)];
+  const totals = numbers.filter(i => isSum(sums[i]!, i) && !records.some(row => isSum(amountOf(row[i] ?? ""), i)));
+  const isLabel = kindOf(cells[0]!) === "text" && !records.some(([first]) => first === cells[0]);
+  return isLabel && totals.some(i => Math.abs(sums[i]!) > 3) && 2 * totals.length >= numbers.length;
+}
+
+export function addTo(sums: number[], cells: Cells): void {
+  for (let i = 1; i < cells.length; i++) sums[i] = (sums[i] ?? 0) + amountOf(cells[i]!);
+}
+
+/** Reads a number with any currency symbol and separators. Anything else is 0. */
+function amountOf(cell: string): number {
+  return +cell || (/\p{L}/u.test(cell) ? 0 : +cell.replace(/[^-\d.,]|[.,](?=\d{3}\b)/g, "").replace(",", ".") || 0);
 }

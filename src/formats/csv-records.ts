@@ -5,8 +5,8 @@ import { SharedMap } from "../collections/index.ts";
 import { uniqueNames } from "./cells.ts";
 import { Column, columnsOf } from "./csv-columns.ts";
 import { type CsvOptions, type Dialect, dialectOf } from "./csv-dialect.ts";
-import { type Cells, dataIn, isHeader, lastHeaderIn, MAX_TITLE_LINES, SAMPLE_SIZE } from "./csv-header.ts";
-import { footerIn, isLabelled } from "./csv-notes.ts";
+import { type Cells, dataIn, isHeader, lastHeaderIn, MARKED, MAX_TITLE_LINES, SAMPLE_SIZE } from "./csv-header.ts";
+import { addTo, footerIn } from "./csv-notes.ts";
 import { isFilled, type Row, RowReader, trimmed } from "./csv-rows.ts";
 import { keyMatcher } from "./entry.ts";
 import { setOwn } from "./json-parser.ts";
@@ -34,8 +34,9 @@ export class CsvReader {
   #names: string[] = [];
   readonly #columns: Column[] = [];
   #keyIndex = -1;
-  /** The latest records, which the last rows are compared with. */
-  #recent: Row[] = [];
+  /** The latest records, which the last rows are compared with, and the sums of the columns above them. */
+  readonly #recent: Row[] = [];
+  readonly #sums: number[] = [];
   /** The first row that would also be valid if its quotes were text. Null once quotes are known to be in use. */
   #quoteDoubt: Row | null | undefined;
 
@@ -120,14 +121,16 @@ export class CsvReader {
       if (header === false) this.#nameColumns(rows[0]!, rows.slice(1));
       else this.#readHeader(rows.shift()!, rows.slice(0, SAMPLE_SIZE));
     }
-    if (isEnd) this.#refuseFooter(footerIn([...this.#recent, ...rows], this.#options));
+    const last = isEnd ? [...this.#recent, ...rows].filter(row => header === false || !this.#equalsHeader(row)) : [];
+    this.#refuseFooter(footerIn(last, this.#sums, this.#options));
     const held = rows.findIndex((row, at) => rows.length - at <= (row.isApart ? MAX_NOTE_ROWS : MAX_TITLE_LINES));
-    this.#recent = this.#recent.slice(-SAMPLE_SIZE);
+    for (const { cells } of this.#recent.splice(0, this.#recent.length - SAMPLE_SIZE)) addTo(this.#sums, cells);
     const records: InputRecord[] = [];
     for (const row of rows.splice(0, isEnd ? rows.length : held)) {
       // In a file of one column, `""` is an empty cell. In any other, it is an empty row.
       if (row.cells.length === 1 && row.cells[0] === "" && this.#names.length > 1) continue;
-      if (row.isApart && isLabelled(row)) this.#refuseFooter([row]);
+      if (row.isApart && this.#names[1] && isMarked(row) && !row.cells.slice(1).some(isFilled))
+        this.#refuseFooter([row]);
       if (header === false || !this.#equalsHeader(row)) records.push({ value: this.#valueOf(row), line: row.line });
       else if (!header) fail(row, `the header is repeated: ${ifRepeated}`);
       this.#recent.push(row);
@@ -139,11 +142,13 @@ export class CsvReader {
     const { header, option } = this.#options;
     if (first === undefined) return;
     // The option confirms doubtful rows, but not after an empty row if every such import needs it anyway.
-    const isOptional = !first.isApart || (header !== false && this.#width === undefined && !isLabelled(first));
+    const isOptional = !first.isApart || (header !== false && this.#width === undefined && !isMarked(first));
     if (isOptional && header !== undefined) return;
     const problem = `the row has ${showValue(first.cells.find(isFilled))} after the records, like a row of totals or a note`;
     const keep = isOptional ? option("header") : "remove the empty row above it";
-    fail(first, `${problem}: add ${this.#skip(first.line, others.at(-1)?.line)}, or ${keep} if it is a record`);
+    const mayBeTable = first.isApart && others.length > 0 && first.line <= MAX_TITLE_LINES;
+    const title = mayBeTable ? `, or ${this.#skip(this.#dialect.firstLine, first.line - 1)} for a title` : "";
+    fail(first, `${problem}: add ${this.#skip(first.line, others.at(-1)?.line)}${title}, or ${keep} if it is a record`);
   }
 
   #nameColumns(first: Row, rows: readonly Row[]): void {
@@ -165,11 +170,11 @@ export class CsvReader {
     const below = sample.map(trimmed);
     // A row that is too wide or repeats the header has an error of its own, which says more.
     const isFaulty = sample.some(row => this.#widthOf(row) > names.length || this.#equalsHeader(row));
-    const isInDoubt = !header && (!isFaulty || this.#options.ragged || this.#width !== undefined);
+    const fits = !isFaulty || this.#options.ragged === true || this.#width !== undefined;
     // This comes first, because the other errors advise an option that would store a second header as a record.
     // A row that lacks a named column is not the header at all.
     const hasNamed = this.#named.every(name => this.#columns.some(column => column.name === name));
-    if (isInDoubt && hasNamed) this.#checkSecondHeader(row, sample, [names, ...below]);
+    if (!header || !hasNamed) this.#checkSecondHeader(row, sample, [names, ...below], fits && hasNamed);
     const renamed = this.#columns.findIndex(({ name }, i) => name !== (names[i] || `_${i + 1}`));
     if (renamed >= 0 && !header) {
       const [name, unique] = [names[renamed] || `_${renamed + 1}`, this.#columns[renamed]!.name].map(showValue);
@@ -178,7 +183,7 @@ export class CsvReader {
     const others = `If it is data, add ${option("no-header")} and list the names in ${option("columns")}`;
     this.#checkColumns(row, `${this.#titleAdvice()}. ${others}. If it is split wrongly, add ${option("delimiter")}`);
     if (row.quoted !== undefined) this.#quoteDoubt = null;
-    if (!isInDoubt || this.#named.length > 0) return;
+    if (header || !fits || this.#named.length > 0) return;
     if (!isHeader(names, below, this.#options)) this.#checkTitle(row, sample);
     // A set or a map of pairs does not store the names, so a wrong guess would leave no trace.
     if (this.#width !== undefined) fail(row, `the row may be the header or data${listFields(names)}: ${choice}`);
@@ -191,29 +196,39 @@ export class CsvReader {
 
   #checkTitle(row: Row, [next, third]: readonly Row[]): void {
     const { header, option } = this.#options;
-    const isNote = isLabelled(row) || 2 * row.cells.filter(isFilled).length <= (next ? this.#widthOf(next) : 0);
+    const isLabelled = isMarked(row) && !row.cells.slice(1).some(cell => MARKED.test(cell));
+    const isNote = isLabelled || 2 * row.cells.filter(isFilled).length <= (next ? this.#widthOf(next) : 0);
     // For a header of one cell or one sentence, an empty row below it is evidence enough.
-    const isBare = header !== false && (this.#names.length === 1 || this.#dialect.isSpaced || isLabelled(row));
+    const isBare = header !== false && (this.#names.length === 1 || this.#dialect.isSpaced || isLabelled);
     const keep = header === false ? "remove the empty row below it" : `add ${option("header")}`;
     if (next?.isApart && !third?.isApart ? isNote || isBare : isNote && isBare)
       fail(row, `the row looks like a title: add ${this.#skip(row.line)}, or ${keep} if it belongs to the table`);
   }
 
-  /** Refuses rows after the first that may be the header, or belong to it. `table` has the cells of all of them. */
-  #checkSecondHeader(row: Row, sample: readonly Row[], table: readonly Cells[]): void {
+  /** Refuses rows after the first that may be the header, or belong to it. `fits`: the first could be the header too. */
+  #checkSecondHeader(row: Row, sample: readonly Row[], table: readonly Cells[], fits: boolean): void {
     const options = this.#options;
     // Units leave gaps, or are all dashes. A declared type settles what its column holds.
     const isOpen = (i: number) => !this.#types.get(this.#columns[i]?.name ?? "");
     const isUnderlined = /^[-,]{2,}$/.test(table[1]?.join() ?? "") && table[1]!.some((_, i) => isOpen(i));
     const units = lastHeaderIn(table, options, (cells, i) => isOpen(i) && table.indexOf(cells) <= MAX_CAPTION_ROWS);
-    const hasNoGaps = (cells: Cells) => !cells.slice(1, cells.findLastIndex(isFilled)).includes("");
-    const other = this.#named.length === 0 ? lastHeaderIn(table, options, hasNoGaps) : -1;
+    const mayBeHeader = (cells: Cells) =>
+      !cells.slice(1, cells.findLastIndex(isFilled)).includes("") && this.#named.every(name => cells.includes(name));
+    const gaps = [...sample.keys().filter(i => sample[i]!.isApart && !isMarked(sample[i]!))].map(i => i + 1);
+    const other = this.#named.length === 0 || !fits ? lastHeaderIn(table, options, mayBeHeader, gaps) : -1;
+    const isApart = gaps.includes(other);
     const at = other > 0 ? other : Math.max(units, +isUnderlined);
-    // Values that only a few rows after an empty one have are notes.
-    if (at <= 0 || (sample[at]?.isApart && 2 * at >= sample.length)) return;
+    // Values that only the last few rows have may be notes.
+    const isNote = () => sample[at]?.isApart || footerIn(sample, [], options).includes(sample[at]!);
+    if (at <= 0 || (!isApart && (!fits || (2 * at >= sample.length && isNote())))) return;
     const { line } = sample[at - 1]!;
-    const title = other > 0 ? `, or add ${this.#skip(row.line, line - 1)} for a title` : "";
-    const advice = `add ${this.#skip(sample[0]!.line, line)} for a second header or units${title}, or ${options.option("header")} if line ${line} is a record`;
+    const readings = [
+      !isApart && `add ${this.#skip(sample[0]!.line, line)} for a second header or units`,
+      other > 0 && `add ${this.#skip(row.line, line - 1)} for a title`,
+      fits && isApart && 2 * at > table.length && `add ${this.#skip(line, sample.at(-1)!.line)} for notes`,
+      fits && `${options.option("header")} if line ${line} is a record`,
+    ];
+    const advice = readings.filter(Boolean).join(", or ");
     fail({ line }, `the row has ${showValue(table[at]!.find(isFilled))} above the records, like a header: ${advice}`);
   }
 
@@ -324,19 +339,24 @@ export class CsvReader {
     const source = header === false ? `${option("columns")} or the first row has` : "the header names";
     const ragged = this.#width === undefined ? `add ${option("ragged")} if rows may differ, or ` : "";
     let advice = `${ragged}check ${option("delimiter")} and ${option("no-quotes")}, or quote cells that contain ${showValue(delimiter)}`;
-    if (header !== false && row.line < firstLine + MAX_TITLE_LINES) advice += `. ${this.#titleAdvice()}`;
+    if (header !== false && row.line < firstLine + MAX_TITLE_LINES)
+      advice += `. ${this.#titleAdvice(width === 1 ? this.#recent.at(-1)?.line : undefined)}`;
     // R's `write.table` gives the column of row names no cell in the header.
     if (header !== false && ragged && this.#recent.length === 0 && count === width + 1)
       advice += `. If the first cell is a row name, as R writes it, use ${this.#columnsWith([["_1", "string"]])}`;
     fail(row, `${source} ${width} columns, the row has ${count}: ${advice}`);
   }
 
-  #titleAdvice(): string {
-    const { option } = this.#options;
-    return `If line ${this.#dialect.firstLine} is a title, add ${this.#skip(this.#dialect.firstLine)}, or ${option("header")} and ${option("columns", "NAME:string")} with a name that only the header has`;
+  #titleAdvice(last = this.#dialect.firstLine): string {
+    const [{ option }, { firstLine }] = [this.#options, this.#dialect];
+    return `If line ${firstLine} ${last > firstLine ? "starts" : "is"} a title, add ${this.#skip(firstLine, last)}, or ${option("header")} and ${option("columns", "NAME:string")} with a name that only the header has`;
   }
 
   #skip(first: number, last = first): string {
     return this.#options.option("skip-line", first === last ? `${first}` : `${first}-${last}`);
   }
+}
+
+function isMarked(row: Row): boolean {
+  return MARKED.test(row.cells.find(isFilled)?.trim() ?? "");
 }
