@@ -1092,7 +1092,7 @@ export declare class Store implements Disposable {
    * are read. It also waits asynchronously for a lock that a stopped process holds, up to `lockTimeout`.
    * With a name, it first waits for this Store's earlier asynchronous writes to that name.
    *
-   * @throws (rejects) as `put`; AbortedError; TimedOutError if earlier writes take longer than `timeout`.
+   * @throws (rejects) as `put`; AbortedError; TimedOutError if earlier writes take too long, as in `updateAsync`.
    * @example `const ref = await store.putAsync(rows, { timeout: 1000 });`
    */
   putAsync<T>(value: T, options?: PutOptions & PublishOptions & WaitOptions): Promise<ObjectRef<T>>;
@@ -1108,7 +1108,8 @@ export declare class Store implements Disposable {
   update<T>(name: string, change: (old: T | undefined) => T, options?: UpdateOptions): T;
   /**
    * Like `update`, but `change` may be asynchronous, and all waits are. `timeout` and `signal` apply to the whole
-   * call. Without `timeout`, `change` may take any time, and the wait for space is limited to 10 seconds.
+   * call. Without `timeout`, `change` may take any time, but the call waits only 10 seconds for space, and gives up
+   * behind an earlier update whose function has run for 30 seconds.
    *
    * This Store's asynchronous writes to a name run one at a time, in the order of their calls. A synchronous `change`
    * that need not wait runs and is stored at the call. Otherwise it runs later, so await the call before you modify or

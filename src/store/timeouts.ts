@@ -6,6 +6,9 @@ export const PUT_ASYNC_TIMEOUT_MS = 10_000;
 /** How long an update without a timeout retries if plain puts or its own function change the name even during its turn. */
 export const UPDATE_RETRY_MS = 3000;
 
+/** A write without a timeout gives up behind an update whose function has been running for this long. */
+export const SLOW_UPDATE_MS = 30_000;
+
 /** The timing of an update's turn; see `update/turn.ts`. */
 export const TURN_MS = {
   /** Shorter attempts race, because repeating one costs less than a wake-up. Longer ones queue as soon as they collide. */

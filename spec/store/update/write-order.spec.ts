@@ -6,7 +6,7 @@ import { SharedMap } from "../../../src/collections/index.ts";
 import { AbortedError, type ObjectRef, type Store, StoreClosedError, TimedOutError } from "../../../src/index.ts";
 import { useClock } from "../../../src/runtime/time/clock.ts";
 import { realClock } from "../../../src/runtime/time/real-clock.ts";
-import { PUT_ASYNC_TIMEOUT_MS } from "../../../src/store/timeouts.ts";
+import { PUT_ASYNC_TIMEOUT_MS, SLOW_UPDATE_MS } from "../../../src/store/timeouts.ts";
 import fc from "../../support/fast-check.ts";
 import { scaled } from "../../support/long.ts";
 import { SimulatedClock } from "../../support/simulated-clock.ts";
@@ -227,6 +227,35 @@ describe.each(WRITES)("%s in the queue", (_, write) => {
     expect(await writing).toBeDefined();
   });
 
+  test("fails if an earlier function awaits it, also from far behind, while one with a timeout waits on", async () => {
+    const store = freshStore();
+    const clock = new SimulatedClock();
+    using _ = useClock(clock);
+    const first = hang(store);
+    const second = hang(store);
+    const failures = Promise.all([1, 2, 3].map(() => write(store).catch(error => error.message)));
+    const patient = write(store, { timeout: Infinity });
+    second.finish(failures);
+    first.finish(1);
+    await clock.advance(SLOW_UPDATE_MS);
+    expect(await second.updating).toEqual(Array(3).fill(expect.stringMatching(/must not wait for a later write/)));
+    expect(await patient).toBeDefined();
+  });
+
+  test("waits for any number of functions that each finish in time", async () => {
+    const store = freshStore();
+    const clock = new SimulatedClock();
+    using _ = useClock(clock);
+    const earlier = [hang(store), hang(store), hang(store)];
+    const writing = write(store);
+    for (const { finish, updating } of earlier) {
+      await clock.advance(SLOW_UPDATE_MS - 1);
+      finish(1);
+      await updating;
+    }
+    expect(await writing).toBeDefined();
+  });
+
   test("rejects when the store is closed", async () => {
     const store = freshStore();
     const { updating, finish } = hang(store);
@@ -296,6 +325,19 @@ describe("a function that writes its own name", () => {
     const updating = store.updateAsync("n", change).catch(error => error.message);
     const later = store.updateAsync("n", increment);
     expect([await updating, await later]).toEqual([expect.stringMatching(/changed during every attempt/), 11]);
+  });
+
+  test("through another process, whose update waits for each turn to end, gives up after five attempts", async () => {
+    const store = freshStore();
+    let skippedMs = 0;
+    using _clock = useClock({ ...realClock, now: () => realClock.now() + skippedMs });
+    let attempts = 0;
+    const updating = store.updateAsync("n", () => {
+      skippedMs += 60_000 * 3 ** attempts++;
+      return store.put(0, REPLACE) && 1;
+    });
+    await expect(updating).rejects.toThrow(/changed during every attempt/);
+    expect(attempts).toBe(5);
   });
 
   test.each(WAYS)("%s runs again if it does so only once", async (_, write) => {

@@ -16,6 +16,8 @@ const WATCH = -2;
 
 /** The number of attempts that must fail during an update's own turn before it may time out. */
 const MAX_LOST_TURNS = 10;
+/** An attempt that takes longer than its turn counts as this many of them. */
+const OUTLASTED_TURN_WEIGHT = 3;
 /** The history of all names is dropped when more have been contended. */
 const MAX_CONTENDED_NAMES = 256;
 
@@ -106,8 +108,9 @@ export class Turn implements Disposable {
     this.#collided().noteAttempt(ms);
     this.#attemptAt = 0;
     this.#wastedMs += ms;
+    // A function that waits for another process's update outlasts every turn, and each is twice as long as the last.
+    if (this.#ticket !== 0) this.#lostTurns += this.#longestMs > 0 && ms > this.#holdMs ? OUTLASTED_TURN_WEIGHT : 1;
     this.#longestMs = Math.max(this.#longestMs, ms);
-    if (this.#ticket !== 0) this.#lostTurns++;
     if (time < deadline && (this.#lostTurns < MAX_LOST_TURNS || time - this.#failingSince < limitMs)) return;
     throw new TimedOutError(
       "the name changed during every attempt to update it",

@@ -115,7 +115,7 @@ export class Updater {
     let updated: (Updated & MeasuredObject) | undefined;
     {
       using place = writer.queues.enter(name);
-      if (place.isWaiting) yield* place.wait(options, deadline);
+      if (place.isWaiting) yield* place.wait(options, given?.timeout === undefined ? undefined : deadline);
       using turn = new Turn(this.#deps, this.#contentions, name, place.isNested ? "nested" : "async");
       for (;;) {
         const waiting = turn.waitAsync(options, deadline);

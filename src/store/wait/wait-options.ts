@@ -77,11 +77,12 @@ export function within<T>(
   { signal }: WaitOptions,
   deadline: number,
   store: string,
+  remedy?: string,
 ): Promise<T> {
   return race(work, {
     timeoutMs: Math.ceil(deadline - now()),
     onTimeout: (): never => {
-      throw new TimedOutError(`${what} took longer than the timeout`, { store });
+      throw new TimedOutError(`${what} took longer than the timeout`, { store }, remedy);
     },
     signal,
     onAbort: (signal): never => {

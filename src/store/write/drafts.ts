@@ -91,9 +91,9 @@ export class Drafts implements DraftHome {
     using place = options.name === undefined ? undefined : queues.enter(options.name);
     let wait = options;
     if (place?.isWaiting) {
-      const deadline = options[RENEWS] ? Infinity : now() + timeoutOf(options);
+      const deadline = options[RENEWS] ? undefined : now() + timeoutOf(options);
       yield* place.wait(options, deadline);
-      if (!options[RENEWS]) wait = { ...options, timeout: Math.max(0, deadline - now()) };
+      if (deadline !== undefined) wait = { ...options, timeout: Math.max(0, deadline - now()) };
     }
     return yield* this.#allocateWhenFits(type, length, true, options, () => wait);
   }

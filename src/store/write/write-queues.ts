@@ -1,6 +1,8 @@
 import type { AsyncLocalStorage } from "node:async_hooks";
 import type { Eager } from "../../base/async/eager.ts";
 import { isThenable } from "../../base/async/race.ts";
+import { now } from "../../runtime/time/clock.ts";
+import { SLOW_UPDATE_MS } from "../timeouts.ts";
 import { countAsWait } from "../wait/thread-waits.ts";
 import { checkSignal, type WaitOptions, within } from "../wait/wait-options.ts";
 
@@ -10,6 +12,9 @@ interface FunctionCall {
   update: QueuedWrite | undefined;
   readonly outer: FunctionCall | undefined;
 }
+
+const REMEDY =
+  "The function of an update must not wait for a later write to its name. If it is only slow, pass a longer timeout.";
 
 /** Created by the first `updateAsync`, because loading its module takes milliseconds. */
 let calls: AsyncLocalStorage<FunctionCall> | undefined;
@@ -52,8 +57,10 @@ export class QueuedWrite implements Disposable {
   #previous: QueuedWrite | undefined;
   #next: QueuedWrite | undefined;
   #isWaiting: boolean;
-  /** Resolves when this write leaves the queue. Created by the first write that waits for that. */
-  #left: PromiseWithResolvers<void> | undefined;
+  /** While its function is running: when the writes behind it give up, unless they have a timeout. */
+  #overdueAt = Infinity;
+  /** Resolves when that changes, or this write leaves the queue. Created by the first write that waits for it. */
+  #changed: PromiseWithResolvers<void> | undefined;
   #closed: Error | undefined;
 
   constructor(store: string, tails: Map<string, QueuedWrite>, name: string) {
@@ -76,12 +83,14 @@ export class QueuedWrite implements Disposable {
     return this.#caller !== undefined;
   }
 
-  /** Waits for the earlier writes. `deadline` is a `now()` time. @throws TimedOutError, AbortedError, StoreClosedError */
-  *wait(options: WaitOptions, deadline: number): Eager<void> {
+  /** Waits for the earlier writes, until the `now()` time `deadline`. @throws TimedOutError, AbortedError, StoreClosedError */
+  *wait(options: WaitOptions, deadline: number | undefined): Eager<void> {
     for (let blocker = this.#blocker(); blocker !== undefined && !this.#closed; blocker = this.#blocker()) {
-      blocker.#left ??= Promise.withResolvers();
+      blocker.#changed ??= Promise.withResolvers();
       const what = `waiting for earlier writes to ${JSON.stringify(this.#name)}`;
-      yield countAsWait(within(blocker.#left.promise, what, options, deadline, this.#store));
+      // The context cannot show every function that awaits this write: it may do so through a task or a shared promise.
+      const limit = deadline ?? blocker.#overdueAt;
+      yield countAsWait(within(blocker.#changed.promise, what, options, limit, this.#store, REMEDY));
     }
     if (this.#closed) throw this.#closed;
     checkSignal(options, this.#store);
@@ -95,17 +104,19 @@ export class QueuedWrite implements Disposable {
     try {
       const result = calls.run(call, work);
       if (!isThenable(result)) return result;
+      this.#notify(now() + SLOW_UPDATE_MS);
       // A lazy thenable, such as a query, only starts its work now.
       return yield calls.run(call, () => within(Promise.resolve(result), "the update", options, deadline, this.#store));
     } finally {
       call.update = undefined;
+      this.#notify();
     }
   }
 
   failWaiters(error: Error): void {
     for (let write: QueuedWrite | undefined = this; write !== undefined; write = write.#previous) {
       write.#closed = error;
-      write.#left?.resolve();
+      write.#notify();
     }
   }
 
@@ -115,7 +126,13 @@ export class QueuedWrite implements Disposable {
     if (this.#next !== undefined) this.#next.#previous = previous;
     else if (previous === undefined || this.#closed) this.#tails.delete(this.#name);
     else this.#tails.set(this.#name, previous);
-    this.#left?.resolve();
+    this.#notify();
+  }
+
+  #notify(overdueAt = Infinity): void {
+    this.#overdueAt = overdueAt;
+    this.#changed?.resolve();
+    this.#changed = undefined;
   }
 
   /** Returns the last of the earlier writes that this one can wait for without a deadlock. */

@@ -218,7 +218,7 @@ export class Writer {
     using _preserved = place?.isWaiting ? this.#objects.preserve(object, put) : undefined;
     if (place?.isWaiting) {
       // The default timeout is for space, and starts after the earlier writes.
-      yield* place.wait(options, options[RENEWS] ? Infinity : put.deadline);
+      yield* place.wait(options, options[RENEWS] ? undefined : put.deadline);
       put = { ...put, keepsBuffers: true, deadline: options[RENEWS] ? now() + timeoutOf(options) : put.deadline };
     }
     const write = this.#objects.writeAsync(object, put);
