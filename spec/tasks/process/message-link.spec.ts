@@ -93,6 +93,22 @@ test("a receiver that falls asleep during a write is woken through the channel",
   expect(received).toEqual([{ n: 1 }]);
 });
 
+test("runs and reports arrive unchanged, with or without their rare fields", () => {
+  const { host, worker, received, settle } = connect();
+  const run = { run: [2 ** 40, -1, 0], values: "\0\xff" };
+  const done = { done: [2 ** 40, 7, 0, 1], ms: 0.25, rss: 2 ** 33 };
+  const runs = [{}, { tasks: [] }, { more: [] }, { stamps: {} }, { assignments: {} }].map(rest => ({
+    ...run,
+    ...rest,
+  }));
+  const reports = [{}, { errors: {} }, { sizes: {} }, { returnsQueue: true }].map(rest => ({ ...done, ...rest }));
+  for (const message of runs) host.send(message);
+  settle(worker);
+  for (const message of reports) worker.send(message);
+  settle(host);
+  expect(received).toEqual([...runs, ...reports]);
+});
+
 test("replies precede the messages that follow them, and can be read without those", () => {
   const { host, worker, received, settle } = connect();
   worker.send({ n: 1 });

@@ -347,15 +347,19 @@ export abstract class PoolClient implements TaskPool {
     read?: (result: ObjectRef) => Promise<unknown>,
   ): Promise<unknown> {
     this.#awaitedCount++;
+    let reply: string | undefined;
     try {
       const refs = (submitted instanceof Promise ? await submitted : submitted) as ObjectRef | ObjectRef[];
       const { store } = this;
       if (ended !== undefined) {
         // Like `countAsWait`, without a second async function for each call. `ended` never rejects.
         const endWait = beginWait();
-        const reply = await ended;
+        reply = await ended;
         endWait();
-        if (reply !== undefined) return await readValue(store, new InlineRef(reply));
+        if (reply !== undefined) {
+          const value = readValue(store, new InlineRef(reply));
+          return value instanceof Promise ? await value : value;
+        }
       }
       // The first of several results is written last, so none is freed while the worker writes it.
       if (Array.isArray(refs)) await this.shutdown.track(store.wait([refs[0]!]), 0);
@@ -365,7 +369,9 @@ export abstract class PoolClient implements TaskPool {
       throw read === undefined ? this.shutdown.failures.note(withReason(error, signal)) : error;
     } finally {
       this.#awaitedCount--;
-      for (const result of bareResults) discard(result);
+      // A reply leaves no object to free.
+      if (reply === undefined) for (const result of bareResults) discard(result);
+      else if (!this.store.closed) refsOf(this.store).forget(bareResults[0]!.token);
     }
   }
 

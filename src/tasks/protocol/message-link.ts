@@ -11,12 +11,12 @@
  * Replies, the small results of calls, have a ring of their own. It takes the place of the store: the host can read it
  * at any time, without handling messages, and also after the process was killed.
  */
-import { attempt } from "../../base/attempt.ts";
 import { symbols } from "../../native/symbols.ts";
 import { realClock } from "../../runtime/time/real-clock.ts";
 import { type Pollable, poller } from "../../store/wait/poller.ts";
 import { NAP_MICROSECONDS } from "../timeouts.ts";
-import { FIRST_FREE_WORD, type Frame, RING_BYTES, Ring } from "./ring.ts";
+import { frameOf, messageOf } from "./frames.ts";
+import { FIRST_FREE_WORD, RING_BYTES, Ring } from "./ring.ts";
 
 /** The size of the shared memory: a ring of messages for each direction, and one of replies. */
 export const LINK_BYTES = 3 * RING_BYTES;
@@ -44,11 +44,6 @@ const MAX_MESSAGES_PER_TURN = 64;
 interface Doorbell {
   /** The number of other messages that the link has sent over IPC. */
   readonly doorbell: number;
-}
-
-/** A message may have encoded values, with one character for each byte. In the ring they need no escapes. */
-export interface WithValues {
-  values?: string | undefined;
 }
 
 export interface LinkEnds {
@@ -108,7 +103,7 @@ export class MessageLink implements Pollable {
 
   /** Passes the encoded result of a call to the host, without waking it. Returns false if the ring is full. */
   reply(call: number, value: string): boolean {
-    return this.#replies!.write(call, "", value);
+    return this.#replies!.write({ kind: 0, numbers: [call], text: "", bytes: value });
   }
 
   /** Makes sure that the peer reads what has been written. */
@@ -186,7 +181,7 @@ export class MessageLink implements Pollable {
     while (this.#isHost && this.#incoming !== undefined && !this.#replies!.isEmpty) {
       const frame = this.#replies!.take();
       if (frame === undefined) this.#onDamage();
-      else this.#ends.onReply!(frame.number, frame.bytes);
+      else this.#ends.onReply!(frame.numbers[0]!, frame.bytes);
     }
   }
 
@@ -195,7 +190,8 @@ export class MessageLink implements Pollable {
     if (this.#isEmpty) return false;
     poller.arrived();
     for (let count = 0; count < max && this.#incoming?.isEmpty === false; count++) {
-      const message = messageOf(this.#incoming.take());
+      const frame = this.#incoming.take();
+      const message = frame && messageOf(frame);
       this.takeReplies();
       if (message === undefined) this.#onDamage();
       else this.#deliver(message);
@@ -230,17 +226,9 @@ export class MessageLink implements Pollable {
     if (this.#incoming !== undefined) Atomics.store(this.#incoming.words, IPC_READ, this.#ipcRead);
   }
 
-  #write(ring: Ring, message: WithValues): boolean {
+  #write(ring: Ring, message: object): boolean {
     const { words } = ring;
-    if (Atomics.load(words, RECEIVER) === Receiver.ABSENT || Atomics.load(words, IPC_READ) !== this.#ipcSent)
-      return false;
-    const { values } = message;
-    return ring.write(0, JSON.stringify(values ? { ...message, values: "" } : message), values ?? "");
+    const isOpen = Atomics.load(words, RECEIVER) !== Receiver.ABSENT && Atomics.load(words, IPC_READ) === this.#ipcSent;
+    return isOpen && ring.write(frameOf(message));
   }
-}
-
-function messageOf(frame: Frame | undefined): object | undefined {
-  const message = frame?.text.startsWith("{") ? attempt(() => JSON.parse(frame.text) as WithValues) : undefined;
-  if (message?.values !== undefined) message.values = frame!.bytes;
-  return message;
 }

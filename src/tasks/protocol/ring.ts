@@ -2,7 +2,7 @@
  * A queue of frames in shared memory, with one writer and one reader. One store publishes a frame, so a writer that is
  * killed leaves no half of one.
  *
- *   frame: [length:i32][text length:i32][number:f64][text as UTF-8][bytes], padded to a multiple of 16 bytes
+ *   frame: [length:i32][kind:i32][count:i32][text length:i32][numbers:f64…][text as UTF-8][bytes], padded to 16 bytes
  */
 
 import { latin1Slice, latin1Write, utf8Length, utf8Slice, utf8Write } from "../../codec/wire/text.ts";
@@ -25,7 +25,8 @@ const WRAP = -1;
 const padded = (length: number): number => (length + 15) & ~15;
 
 export interface Frame {
-  readonly number: number;
+  readonly kind: number;
+  readonly numbers: readonly number[];
   readonly text: string;
   /** One character for each byte. */
   readonly bytes: string;
@@ -52,10 +53,10 @@ export class Ring {
   }
 
   /** Returns false if the frame does not fit. */
-  write(number: number, text: string, bytes: string): boolean {
+  write({ kind, numbers, text, bytes }: Frame): boolean {
     const { words } = this;
     const textLength = text === "" ? 0 : utf8Length(text);
-    const length = FRAME_HEAD_BYTES + textLength + bytes.length;
+    const length = FRAME_HEAD_BYTES + 8 * numbers.length + textLength + bytes.length;
     const offset = this.#position & (DATA_BYTES - 1);
     const skipped = offset + length > DATA_BYTES ? DATA_BYTES - offset : 0;
     const end = (this.#position + skipped + padded(length)) | 0;
@@ -66,10 +67,13 @@ export class Ring {
     if (skipped > 0) words[(HEADER_BYTES + offset) >> 2] = WRAP;
     const at = HEADER_BYTES + (skipped > 0 ? 0 : offset);
     words[at >> 2] = length;
-    words[(at >> 2) + 1] = textLength;
-    this.#numbers[(at >> 3) + 1] = number;
-    if (textLength > 0) utf8Write.call(this.#bytes, text, at + FRAME_HEAD_BYTES);
-    if (bytes !== "") latin1Write.call(this.#bytes, bytes, at + FRAME_HEAD_BYTES + textLength);
+    words[(at >> 2) + 1] = kind;
+    words[(at >> 2) + 2] = numbers.length;
+    words[(at >> 2) + 3] = textLength;
+    let next = (at + FRAME_HEAD_BYTES) >> 3;
+    for (let i = 0; i < numbers.length; i++) this.#numbers[next++] = numbers[i]!;
+    if (textLength > 0) utf8Write.call(this.#bytes, text, 8 * next);
+    if (bytes !== "") latin1Write.call(this.#bytes, bytes, 8 * next + textLength);
     this.#position = end;
     Atomics.store(words, WRITTEN, end);
     return true;
@@ -83,13 +87,17 @@ export class Ring {
     if (skipped > 0) offset = 0;
     const at = HEADER_BYTES + offset;
     const length = words[at >> 2]!;
-    const textEnd = at + FRAME_HEAD_BYTES + (words[(at >> 2) + 1]! >>> 0);
+    const textAt = at + FRAME_HEAD_BYTES + 8 * (words[(at >> 2) + 2]! >>> 0);
+    const textEnd = textAt + (words[(at >> 2) + 3]! >>> 0);
     const unread = (Atomics.load(words, WRITTEN) - this.#position) >>> 0;
     if (textEnd > at + length || offset + length > DATA_BYTES || skipped + length > unread || unread > DATA_BYTES)
       return undefined;
+    const numbers: number[] = [];
+    for (let next = (at + FRAME_HEAD_BYTES) >> 3; next < textAt >> 3; next++) numbers.push(this.#numbers[next]!);
     const frame = {
-      number: this.#numbers[(at >> 3) + 1]!,
-      text: textEnd === at + FRAME_HEAD_BYTES ? "" : utf8Slice.call(this.#bytes, at + FRAME_HEAD_BYTES, textEnd),
+      kind: words[(at >> 2) + 1]!,
+      numbers,
+      text: textEnd === textAt ? "" : utf8Slice.call(this.#bytes, textAt, textEnd),
       bytes: textEnd === at + length ? "" : latin1Slice.call(this.#bytes, textEnd, at + length),
     };
     // Otherwise a damaged counter could deliver the frame again.

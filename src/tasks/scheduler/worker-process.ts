@@ -1,4 +1,3 @@
-import { writeRef } from "../../native/ref-id.ts";
 import { InlineRef } from "../../object/inline-ref.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import { now } from "../../runtime/time/clock.ts";
@@ -105,9 +104,8 @@ export class WorkerProcess implements Executor {
       const isBatched = call.onEnd !== undefined && job.cpus > 0 && jobs.length >= MIN_BURST && job !== jobs.at(-1);
       this.#sent.set(number, { job, ticket, isBatched });
       const { args, results } = call;
-      run.push(number, this.#numberOf(call));
-      writeRef(run, run.length, args);
-      writeRef(run, run.length, results[0]!);
+      const { slot, a, b, c, d } = results[0]!;
+      run.push(number, this.#numberOf(call), args.slot, args.a, args.b, args.c, args.d, slot, a, b, c, d);
       const inline = args instanceof InlineRef ? args.encoded : "";
       values += inline;
       run.push(flagsOf(job) & ~(isBatched ? RunFlag.AWAITED : 0), ticket, inline.length);
