@@ -180,7 +180,7 @@ export const DEFERRED_CALL_POLL_MS = 100;
 /** The window of calls sent ahead to a remote actor grows while replies arrive within this time, and halves if not. */
 export const ACTOR_WINDOW_MS = 50;
 
-/** A group sends an actor more calls in advance while they finish within this time, and takes them back after twice that. */
+/** How often a group checks the calls that it has sent in advance. If an actor is free, it takes them back after twice that. */
 export const GROUP_AHEAD_MS = 5;
 
 /** While no actor of a group is free, a call may wait this long behind another. An actor with shorter calls gets one in advance. */

@@ -1,10 +1,12 @@
 import { now } from "../../runtime/time/clock.ts";
-import { MAX_AHEAD } from "../protocol/pacing.ts";
+import { AHEAD_MS, callsAhead, MAX_AHEAD } from "../protocol/pacing.ts";
 import { STORE_SHARE } from "../protocol/store-share.ts";
 import type { MapPool } from "./map-pool.ts";
 
-const MIN_AHEAD = 2;
-const AHEAD_MS = 10;
+/** Calls per worker that are on their way to it, or back, beside those that it has. */
+const IN_TRANSIT = 1;
+/** The part of its calls at which a map that has paused sends more. Its workers must not run out until those arrive. */
+const RESUME_SHARE = 3 / 4;
 /** Arguments per worker that a map writes in advance. More would leave the CPU's cache before a worker reads them. */
 const AHEAD_BYTES = 3 * 2 ** 20;
 /** Upper estimate of how fast tasks write results. Used to queue no more work than the store has room for. */
@@ -76,8 +78,8 @@ export class MapWindow {
     const { held, running, stalled, resultBytes } = this.#load;
     if (held === 0) return true;
     const workers = this.#workers;
-    const ahead = Math.min(this.#aheadMs / this.#meanMs, workers * MAX_AHEAD) / (isPaused ? 2 : 1);
-    const limit = Math.max(workers * MIN_AHEAD, Math.min(ahead, (workers * AHEAD_BYTES) / this.argumentBytes));
+    const ahead = Math.min(callsAhead(workers * this.#meanMs, this.#aheadMs), AHEAD_BYTES / this.argumentBytes);
+    const limit = workers * (Math.max(1, isPaused ? RESUME_SHARE * ahead : ahead) + IN_TRANSIT);
     if (held >= workers * MAX_AHEAD || held - stalled >= limit || !this.hasRoom) return false;
     // A generator that pauses keeps its worker, so a queued one would need an extra process.
     if (this.#pool.isGenerator) return running < workers;

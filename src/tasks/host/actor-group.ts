@@ -5,15 +5,13 @@ import { coalesced, now, sleep } from "../../runtime/time/clock.ts";
 import { gateOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { discard, isStored, isUnfinished } from "../protocol/arguments.ts";
+import { aheadAfter } from "../protocol/pacing.ts";
 import { type Loan, type MethodCall, resultsOf } from "../protocol/task-call.ts";
 import { ActorState } from "../state-machine/actor.ts";
 import { DRAIN_POLL_MS, GROUP_AHEAD_MS, GROUP_BUSY_WAIT_MS } from "../timeouts.ts";
 import { actorGone, DISPOSED, type EndedActor } from "./actor-exit.ts";
 import { type ActorHost, type ActorServices, refuseCall } from "./actor-host.ts";
 import { ActorQueue, type Call } from "./actor-queue.ts";
-
-/** Maximum calls that an actor gets beyond its `concurrency`. */
-const MAX_AHEAD = 64;
 
 /** An idempotent call is given up once this many actors have died while running it. */
 const MAX_DEATHS = 3;
@@ -25,17 +23,13 @@ interface GroupCall extends Loan {
   readonly request: MethodCall;
   ticket: BareRef | undefined;
   lentAt: number;
+  /** How many calls its actor had to run one after the other when it got this one, including it. */
+  depth: number;
   /** Whether it may be waiting behind other calls of its actor. */
   isAhead: boolean;
   deaths: number;
   /** It computes a lost result, for which the calls that the actors have may be waiting. So it waits for none of them. */
   readonly isUrgent: boolean;
-}
-
-/** How many calls an actor gets in advance, once it has finished one `ms` after getting it. */
-function aheadAfter(ms: number, ahead: number): number {
-  if (ms < GROUP_AHEAD_MS) return Math.min(MAX_AHEAD, ahead + 1);
-  return Math.max(ahead >> 1, Number(ms < GROUP_BUSY_WAIT_MS));
 }
 
 /**
@@ -97,6 +91,7 @@ export class GroupHost {
       isRetryable: this.isIdempotent,
       ticket: undefined,
       lentAt: 0,
+      depth: 1,
       isAhead: false,
       deaths: 0,
       isUrgent,
@@ -154,8 +149,10 @@ export class GroupHost {
   #onChange(actor: ActorHost, finished: GroupCall | undefined): void {
     const member = this.#members.get(actor);
     if (finished !== undefined) this.#dropTicket(finished);
-    if (finished !== undefined && member !== undefined)
-      member.ahead = aheadAfter(now() - finished.lentAt, member.ahead);
+    if (finished !== undefined && member !== undefined) {
+      const ms = now() - finished.lentAt;
+      member.ahead = Math.max(aheadAfter(member.ahead + 1, finished.depth, ms) - 1, Number(ms < GROUP_BUSY_WAIT_MS));
+    }
     this.#lendReady();
   }
 
@@ -180,6 +177,7 @@ export class GroupHost {
     if (call.isAhead && call.ticket === undefined) return false;
     if (call.isAhead) this.#recallLater();
     call.lentAt = now();
+    call.depth = Math.floor(best.callCount / concurrency) + 1;
     this.queue.detach(queued);
     best.call({ ...call.request, loan: call });
     return true;

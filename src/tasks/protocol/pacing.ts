@@ -12,14 +12,17 @@ export const MAX_UNSTORED = 8;
 /** About what it costs to wake a process, in microseconds. Calls that take less together go to one that is awake. */
 export const WAKE_MICROSECONDS = 50;
 
-/** Tasks below this duration are short: waiting for the next message would cost more than running the task. */
-const SHORT_MS = 1;
+/** The work that a process gets in advance. It lasts while the sender handles other results, or waits for a core. */
+export const AHEAD_MS = 2 * WORKER_POLL_MS;
 
-/** Returns how many tasks a worker may have in flight, given that it took `ms` for its last `count` tasks. */
+/** How many calls of `ms` each a worker or an actor may have in flight. Pools, groups and maps use it, and nodes prefetch by it. */
+export function callsAhead(ms: number, aheadMs = AHEAD_MS): number {
+  return Math.max(1, Math.min(MAX_AHEAD, Math.floor(aheadMs / ms) || 0));
+}
+
+/** The next value of `ahead` for a process that took `ms` for its last `count` calls. One short call only doubles it. */
 export function aheadAfter(ahead: number, count: number, ms: number): number {
-  const each = ms / count;
-  if (each < SHORT_MS) return Math.min(MAX_AHEAD, ahead * 2);
-  return each < WORKER_POLL_MS ? 2 : 1;
+  return Math.min(2 * ahead, callsAhead(ms / count));
 }
 
 /** The delay before a retry. `random`, from 0 to 1, adds up to half, so that tasks that fail together spread out. */

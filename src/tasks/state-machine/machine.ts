@@ -198,6 +198,7 @@ function onReported(state: State, { worker, count, ms, rss }: EventOf<"reported"
   worker.since = state.now;
   worker.rss = rss;
   if (!state.config.isInline) worker.ahead = aheadAfter(worker.ahead, count, ms);
+  worker.taskMs = ms / count;
   if (rss > state.config.maxMemory) retire(state, worker);
   if (worker.phase === "condemned") inspect(state, worker);
 }

@@ -42,6 +42,8 @@ export class Worker {
   tasksLeft: number;
   /** How many jobs the worker may be assigned at once. */
   ahead = 1;
+  /** The mean duration of the tasks in its last report. */
+  taskMs = 0;
   /** The time of the last report, or of the last change between having jobs and having none. */
   since: number;
   /** The number of probes that the worker's event loop has not answered. */
@@ -56,6 +58,11 @@ export class Worker {
     this.id = id;
     this.tasksLeft = maxTasks;
     this.since = now;
+  }
+
+  /** Whether its recent tasks took less than a round trip to another node, which is about a millisecond. */
+  get hasShortTasks(): boolean {
+    return this.ahead > 2 && this.taskMs < 1;
   }
 
   /** Whether the worker accepts jobs, or soon will. */

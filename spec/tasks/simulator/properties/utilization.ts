@@ -28,7 +28,7 @@ export class Utilization extends Property {
     if (event.type === "threadBlocked" && event.isBlocked) this.#blocked.add(member);
     if (event.type !== "reported") return;
     const ms = event.ms / event.count;
-    this.#depths.set(member, ms < 1 ? LIMITS.ahead : ms < WORKER_POLL_MS ? 2 : 1);
+    this.#depths.set(member, Math.max(1, Math.min(LIMITS.ahead, Math.floor((2 * WORKER_POLL_MS) / ms))));
   }
 
   override onEffect(effect: Effect): void {

@@ -92,10 +92,10 @@ function slotsForTurn(state: State, cpus: number): number {
 function prefetchRoom({ scheduler, lastGrantSize, guests }: State, offer: Requirements, taken: number): number {
   if (scheduler.ready.size > guests.size || slotsOf(offer) > 1) return 0;
   let depth = 0;
-  for (const { ahead, jobs } of scheduler.workers.values()) {
+  for (const { ahead, hasShortTasks, jobs } of scheduler.workers.values()) {
     // A resource limits how many workers run these tasks, so the throughput of the other workers is irrelevant.
     if (offer.resources !== undefined && jobs.values().every(({ call }) => isPlain(call))) continue;
-    if (ahead > 1) depth += ahead > 2 ? PREFETCH_FACTOR * ahead : BRIEF_TASKS_PER_WORKER;
+    if (ahead > 1) depth += hasShortTasks ? PREFETCH_FACTOR * ahead : BRIEF_TASKS_PER_WORKER;
   }
   return 2 * taken > depth ? 0 : Math.min(depth - taken, 2 * lastGrantSize);
 }

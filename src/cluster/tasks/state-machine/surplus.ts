@@ -91,7 +91,7 @@ function* jobsOf(state: State, { name, busySince }: RequirementGroup, backlog: B
   yield* preferringOthers(state, backlog);
   const { workers } = state.scheduler;
   // Forwarding a short task takes longer than running it. Only plain tasks queue up in workers.
-  const hasShortTasks = workers.size > 0 && workers.values().every(({ ahead, active }) => ahead > 2 && active > 1);
+  const hasShortTasks = workers.size > 0 && workers.values().every(worker => worker.hasShortTasks && worker.active > 1);
   if (hasShortTasks && name === PLAIN_SURPLUS) return;
   // Ignore a preference for this node if the job would have to wait for an actor to stop.
   const isStuck = state.scheduler.isCrowdedOut(backlog.sample.call.options);
