@@ -183,6 +183,18 @@ export function testMaps(
     expect([values, errors]).toEqual([[0, 1, 2, 3, 4, 5, 6, 8], [["TaskCancelledError", 7]]]);
   }, 60_000);
 
+  test("the timeout of a generator excludes its wait for the loop, but no other", async () => {
+    const pool = poolOf();
+    const options = { ...taskPlacement, timeout: 1500 };
+    // The map and the stream hold fewer values of this size.
+    const item = { value: 0, count: 40, padding: 300_000, log: newFile(), gate: newFile() };
+    const { errors, onError } = collector();
+    let count = 0;
+    for await (const _ of pool.mapIterable(spread.with(options), [item], { onError }))
+      if (count++ === 0) await Bun.sleep(1600);
+    expect([count, errors]).toEqual([40, [["TaskCancelledError", 0]]]);
+  }, 60_000);
+
   test("chunks don't change the order of an actor's calls", async () => {
     await using model = await Model.create(placement);
     const items = range(20).map(value => ({ value, fails: value === 1, padding: value % 7 === 0 ? 40_000 : 0 }));

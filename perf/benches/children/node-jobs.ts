@@ -68,7 +68,9 @@ async function measure(root: string): Promise<JobRates[]> {
     return stack.adopt(peer, () => peer.destroy());
   };
   const peers = { "piscina, one task per thread": peerWith(1), "piscina, two tasks per thread": peerWith(2) };
-  const pool = stack.use(await Pool.open(`jobs-${process.pid}`, { directory, workers: WORKERS, lifetime: "last-close" }));
+  const pool = stack.use(
+    await Pool.open(`jobs-${process.pid}`, { directory, workers: WORKERS, lifetime: "last-close" }),
+  );
   const all: JobRates[] = [];
   for (const [job, [name, count, itemAt]] of Object.entries(jobsIn(root))) {
     const items = () => new Array(count).keys().map(itemAt);

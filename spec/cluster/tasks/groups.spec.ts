@@ -34,14 +34,6 @@ describe.skipIf(withoutDirectory)("on the GPUs of another node", () => {
     GPU,
   );
 
-  testMaps(
-    () => pool,
-    () => join(cluster.nodes[0]!.folder.path, crypto.randomUUID()),
-    true,
-    GPU,
-    { resources: { disk: 1 } },
-  );
-
   test("a failed or abandoned start stops all actors, and frees their resources", async () => {
     const directory = cluster.nodes[0]!.folder.path;
     const [failing, abandoned] = [join(directory, "failing"), join(directory, "abandoned")];
@@ -94,6 +86,15 @@ describe.skipIf(withoutDirectory)("on the GPUs of another node", () => {
     const refs = pool.mapIterable(step.with(there), steps, { refs: true });
     await expect(Array.fromAsync(refs)).rejects.toMatchObject({ name: "TaskError", index: 3 });
   }, 60_000);
+
+  // Last, because the views of its results stay in the store until they are collected.
+  testMaps(
+    () => pool,
+    () => join(cluster.nodes[0]!.folder.path, crypto.randomUUID()),
+    true,
+    GPU,
+    { resources: { disk: 1 } },
+  );
 });
 
 test.skipIf(withoutDirectory)(

@@ -11,6 +11,7 @@ import { CallError, TaskUnknownError } from "../protocol/errors.ts";
 import { isActorGone, requestedErrors } from "../protocol/failure.ts";
 import { type ChunkResult, Journal, messagesIn, type Packed, unpack } from "../protocol/map-items.ts";
 import { MAP_POLL_MS } from "../timeouts.ts";
+import { currentContext } from "./context.ts";
 import { atItem } from "./map-capture.ts";
 import type { MapPool, MapRequest, MapSettings } from "./map-pool.ts";
 import type { Step } from "./map-source.ts";
@@ -246,6 +247,8 @@ export class MapCall {
   // False if the cause is not the item: the call was cancelled, nothing can run it, or one of its arguments has failed.
   async #isOwnFailure({ refs }: Item, error: Error): Promise<boolean> {
     const { pool, settings, stopped: signal } = this.#job;
+    // A task that is cancelled takes its subtasks with it.
+    if (currentContext()?.signal.aborted) return false;
     const isRefused = requestedErrors.has(error) || error instanceof TaskUnknownError || isActorGone(error);
     if (isRefused && pool.isNamed((error as CallError).task)) return false;
     const hasFailed = (error: unknown) => isStoredError(error) || isGone(error);

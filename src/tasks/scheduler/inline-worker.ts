@@ -15,7 +15,7 @@ import type { State } from "../state-machine/state.ts";
 import type { Worker } from "../state-machine/worker.ts";
 import { IDLE_TASK_POLL_MS } from "../timeouts.ts";
 import { largeResultBytes } from "../worker/fulfil.ts";
-import { runCall } from "../worker/run-call.ts";
+import { pauseReporter, runCall } from "../worker/run-call.ts";
 import type { Executor, ExecutorHost } from "./executor.ts";
 
 /** The worker and the number of the running job. A task's context has no job number, which other pools would misread. */
@@ -129,6 +129,7 @@ export class InlineWorker implements Executor {
       this.#host.emit({ type: "started", worker: this.#worker, job });
       return true;
     };
+    const report = (isPaused: boolean) => this.#host.emit({ type: "paused", worker: this.#worker, job, isPaused });
     const mayRetry = job.hasRetriesLeft;
     const assignment = sharedUnits
       ? { ...job.assignment, attempt: job.attempt, resources: { ...sharedUnits, ...job.units } }
@@ -136,7 +137,16 @@ export class InlineWorker implements Executor {
     try {
       return await runCall(
         this.#store,
-        { task, each, args, results, mayStart, mayRetry, assignment },
+        {
+          task,
+          each,
+          args,
+          results,
+          mayStart,
+          mayRetry,
+          assignment,
+          onPause: each ? pauseReporter(report) : undefined,
+        },
         defined,
         attempt,
       );

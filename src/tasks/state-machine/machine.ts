@@ -50,6 +50,7 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
   finished: onFinished,
   reported: onReported,
   blocked: onBlocked,
+  paused: onPaused,
   threadBlocked: (state, { worker, isBlocked }) => {
     worker.isThreadBlocked = isBlocked;
     if (isBlocked) recallQueued(state, worker);
@@ -210,6 +211,14 @@ function onBlocked(state: State, { worker, count, isVacant = false }: EventOf<"b
   if (count === 0 || state.config.isInline) return;
   if (worker.isolated > 0) recallQueued(state, worker);
   else if (!isVacant) recallQueued(state, worker, [...worker.jobs.values().filter(({ isShared }) => !isShared)]);
+}
+
+function onPaused(state: State, { worker, job, isPaused }: EventOf<"paused">): void {
+  if (job.call.options.timeoutMs === undefined) return;
+  advance(state, worker, job, "running");
+  if (job.worker !== worker.id || job.state !== "running") return;
+  if (isPaused) job.leftMs = Math.max(0, job.timerAt! - state.now);
+  state.setTimer(job, isPaused ? undefined : job.leftMs);
 }
 
 function onRecalled(state: State, { worker, jobs }: EventOf<"recalled">): void {

@@ -47,6 +47,14 @@ export interface RunnableCall extends Pick<UsedArguments, "makeRoom">, Pick<Pend
   readonly onFailure?: ((failure: Failure) => void) | undefined;
 }
 
+/** Returns an `onPause` that reports the start and the end of each pause. */
+export function pauseReporter(report: (isPaused: boolean) => void): RunnableCall["onPause"] {
+  return () => {
+    report(true);
+    return () => report(false);
+  };
+}
+
 /** Wraps the outcome of storing the results, so that an async function can return it without awaiting it. */
 interface Delivery {
   readonly outcome: Outcome | Promise<Outcome>;

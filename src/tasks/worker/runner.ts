@@ -27,7 +27,7 @@ import { largeResultBytes, unstoredResults, watchSpace } from "./fulfil.ts";
 import type { HostLink } from "./host-link.ts";
 import { importModule } from "./import-module.ts";
 import { privateMemory } from "./private-memory.ts";
-import { type RunnableCall, runCall } from "./run-call.ts";
+import { pauseReporter, type RunnableCall, runCall } from "./run-call.ts";
 
 /** The part of the store that the workers of a pool may fill with the results of tasks that were sent in advance. */
 const BATCH_SHARE = 1 / 16;
@@ -168,6 +168,7 @@ export class Runner {
         isAwaited: (flags & RunFlag.AWAITED) !== 0,
         consumes: (flags & RunFlag.CONSUMES) !== 0,
         ticket,
+        onPause: each ? pauseReporter(isPaused => this.#link.send({ paused: job, isPaused })) : undefined,
         mayStart: begin,
         mayFail: begin,
         reply: (flags & RunFlag.REPLIES) === 0 ? undefined : value => this.#link.reply(job, value),
