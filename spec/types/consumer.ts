@@ -218,10 +218,10 @@ export async function useBatchJob(pool: Pool, lines: AsyncIterable<string>, refs
   expectType<number[]>()(await pool.map(models.with({ timeout: 1 }).predict, features, { args: [2] }));
   expectType<AsyncGenerator<number | ObjectRef<number>, void>>()(pool.mapIterable(models.predict, features, { refs }));
   pool.mapIterable(models.call.scale, features, { args: [pool.store.put(2)] });
-  const words = task(import.meta, "words", async function* (line: string) {
+  const words = task(meta, "words", async function* (line: string) {
     yield* line.split(" ");
   });
-  const join = task(import.meta, "join", (parts: string[]) => parts.join(" ").length);
+  const join = task(meta, "join", (parts: string[]) => parts.join(" ").length);
   const split = pool.mapIterable(words, ["a b"], { refs: true, onError: (error, line) => line.at(error.index) });
   expectType<AsyncGenerator<ObjectRef<string>, void>>()(split);
   const onError = (_: Error, batch: ObjectRef<string>[]) => batch.length;
