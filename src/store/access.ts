@@ -79,7 +79,7 @@ export interface ValueAccess {
       "recording" | "withLongMessages" | "decodeWith" | "disallowUserCode" | "resolveOptions"
     >;
   };
-  readonly writer: Pick<Writer, "putAsync" | "putWhenFits" | "tryPut" | "requestedBytes">;
+  readonly writer: Pick<Writer, "putAsync" | "putWhenFits" | "tryPut" | "requestedBytes" | "queues">;
   readonly objectWriter: Pick<ObjectWriter, "tryWriteSmall">;
   readonly drafts: Pick<Drafts, "allocateBytes" | "allocateMessageAsync">;
   readonly updater: Pick<Updater, "turnFor" | "put" | "updateAsync">;

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { tableFromArrays, tableToIPC } from "@uwdata/flechette";
+import { SharedMap } from "../../../src/collections/index.ts";
 import { Store } from "../../../src/index.ts";
 import { idText } from "../../../src/object/ref.ts";
 import { type Body, bodyOf } from "../../../src/server/http/response-formats.ts";
@@ -262,6 +263,21 @@ test("only one of several conditional PUTs that wait for space wins", async () =
   await until(() => waits.mock.calls.length === 2);
   filled.free(ballast);
   expect((await Promise.all(puts)).map(({ status }) => status).sort()).toEqual([200, 412]);
+});
+
+test.each(["replace", "entry=k"])("a PUT with ?%s that waits for space holds up no other client", async query => {
+  await using full = await TestServer.start({ capacity: "4MiB" });
+  using filled = Store.open("main", { directory: full.directory });
+  filled.put(SharedMap.from([["k", "first"]]), { name: "a", pin: true });
+  const ballast = filled.put(new Uint8Array(3.5 * 2 ** 20), { pin: true });
+  using waits = spyOn(SpaceReclaimer.prototype, "reclaimAsync");
+  const put = (body: string) =>
+    full.fetch(`${OBJECTS}/a?${query}`, { method: "PUT", headers: { "content-type": TEXT }, body });
+  const large = put("x".repeat(2 ** 20));
+  await until(() => waits.mock.calls.length === 1);
+  expect((await put("small")).status).toBe(200);
+  filled.free(ballast);
+  expect((await large).status).toBe(200);
 });
 
 test("a PUT whose precondition fails is refused before its body is read", async () => {

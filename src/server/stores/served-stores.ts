@@ -3,7 +3,7 @@ import { pidLabel } from "../../base/system/process-id.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
 import { warn } from "../../base/warnings.ts";
 import { startInterval } from "../../runtime/time/clock.ts";
-import { gateOf, maintenanceOf } from "../../store/access.ts";
+import { gateOf, maintenanceOf, valuesOf } from "../../store/access.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
 import type { CreationDefaults } from "../../store/options.ts";
 import { Store } from "../../store/store.ts";
@@ -31,6 +31,8 @@ export class ServedStores {
       for (const name of new Set(stores)) {
         const { store, isCreated } = openServed(name, wanted);
         this.#stores.set(name, store);
+        // Requests come from independent clients, so one that waits for space must not hold up the others.
+        valuesOf(store).writer.queues.isOrdered = false;
         logStuckLocks(store, log);
         this.#histories.set(store, new StoreHistory(store));
         if (isCreated) this.#created.add(store);

@@ -27,6 +27,8 @@ function innermostRunning(call: FunctionCall | undefined): FunctionCall | undefi
 
 /** Runs one Store's asynchronous writes to each name one at a time, in the order of their calls. */
 export class WriteQueues {
+  /** If false, each write has a queue to itself. */
+  isOrdered = true;
   readonly #store: string;
   /** The last write in the queue of each name. */
   readonly #tails = new Map<string, QueuedWrite>();
@@ -37,7 +39,7 @@ export class WriteQueues {
 
   /** The caller must dispose of the result when it has written the name, or has failed. */
   enter(name: string): QueuedWrite {
-    return new QueuedWrite(this.#store, this.#tails, name);
+    return new QueuedWrite(this.#store, this.isOrdered ? this.#tails : new Map(), name);
   }
 
   /** Fails the writes that are waiting. */
