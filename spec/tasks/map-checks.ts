@@ -11,7 +11,7 @@ import { errorOf } from "./pool-kinds.ts";
 
 const range = (length: number) => Array.from({ length }, (_, i) => i);
 
-type Item = Piece & { readonly lock?: unknown };
+type Item = Piece & { readonly lock?: unknown; readonly text?: string };
 
 function randomJob(random: Random) {
   const pick = <T>(...choices: T[]) => choices[random(choices.length)]!;
@@ -22,6 +22,7 @@ function randomJob(random: Random) {
       ms: rarely(1 + random(8)),
       fails: rarely(true),
       lock: rarely(new WeakMap()),
+      text: rarely("large ".repeat(1000)),
       padding: pick(0, 0, 0, rarely(-1), pick(0, 3000, 20_000, 40_000)),
       count: pick(0, 1, 2, rarely(40)),
     }),

@@ -23,6 +23,12 @@ const COPY_OVERHEAD_BYTES = 200;
 /** Smaller items are cheap to copy twice, and many of them would fill the object table. */
 const MIN_STORED_BYTES = 16_384;
 
+/**
+ * An item above this size gains nothing from a chunk, and its result may overflow the journal. Only encoding shows the size,
+ * so it is the next `count` items that get calls of their own.
+ */
+const LARGE_ITEM = { bytes: 4096, count: 32 };
+
 const copyOf = (scratch: Uint8Array) => scratch.slice();
 
 export class ItemCapture {
@@ -30,6 +36,7 @@ export class ItemCapture {
   readonly #grouping: "chunk" | "batch" | undefined;
   /** What may still be captured in the store, which saves a second copy. */
   #bytesLeft: number;
+  #aloneCount = 0;
 
   constructor(pool: MapPool, grouping: "chunk" | "batch" | undefined, freeBytes: number) {
     this.#pool = pool;
@@ -38,10 +45,19 @@ export class ItemCapture {
     this.#bytesLeft = (STORE_SHARE * freeBytes) / 2;
   }
 
-  capture(value: unknown, index: number): CapturedItem {
+  /** With `isSentNow`, returns undefined for an item that has a call of its own, and so needs no copy. */
+  capture(value: unknown, index: number, isSentNow = false): CapturedItem | undefined {
+    if (this.#grouping === undefined || this.#aloneCount-- > 0)
+      return isSentNow ? undefined : this.#asList(value, index);
+    const captured = this.#asElement(value, index);
+    this.#aloneCount = this.#grouping === "chunk" && captured.bytes > LARGE_ITEM.bytes ? LARGE_ITEM.count : 0;
+    return captured;
+  }
+
+  #asElement(value: unknown, index: number): CapturedItem {
     const { store } = this.#pool;
-    if (this.#grouping === undefined) return this.#asList(value, index);
-    if (isImmutable(value) && typeof value !== "symbol") return { form: "packed", packed: value, bytes: 0 };
+    if (isImmutable(value) && typeof value !== "symbol")
+      return { form: "packed", packed: value, bytes: typeof value === "string" ? value.length : 0 };
     try {
       const packed = isRef(value) ? undefined : pack(store, value, copyOf);
       if (packed !== undefined) return { form: "packed", packed, bytes: packed.length };

@@ -49,7 +49,7 @@ export class MapFeeder {
   add({ value, ack, captured }: Step): void {
     const { pool, settings } = this.#job;
     const index = this.#count;
-    if (settings.batch !== undefined || this.#chunk > 1) captured ??= this.capture.capture(value, index);
+    captured ??= this.capture.capture(value, index, !this.isSequential);
     if (captured !== undefined && (settings.batch !== undefined || captured.form === "packed")) {
       this.#count++;
       if (settings.batch !== undefined && ack !== undefined) this.#acks.push(ack);
