@@ -11,7 +11,7 @@ import { Channel } from "../../../src/channel/index.ts";
 import { hasOverflowed } from "../../support/overflow.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { until } from "../../support/until.ts";
-import { batches, linesIn, Model, same, step } from "../batch-jobs.ts";
+import { batches, linesIn, Model, same, step, work } from "../batch-jobs.ts";
 import { testMaps } from "../map-checks.ts";
 import { errorOf, onEachPool } from "../pool-kinds.ts";
 
@@ -78,6 +78,14 @@ onEachPool((poolOf, kind) => {
     const all = (await Promise.all(readers)) as number[][][];
     for (const own of all) expect(own.slice(0, -1).every(({ length }) => length === 7)).toBe(true);
     expect(all.flat(2).sort((a, b) => a - b)).toEqual(range(24));
+  });
+
+  test("leaves an unfinished batch in a channel that is full of unacknowledged messages", async () => {
+    using channel = Channel.open<{ value: number }>(poolOf().store, "full", { capacity: 6 });
+    for (const value of range(6)) await channel.send({ value });
+    for await (const _ of poolOf().mapIterable(work, channel as never, { batch: 4 })) break;
+    await channel.end();
+    expect(await Array.fromAsync(channel)).toEqual([{ value: 4 }, { value: 5 }]);
   });
 
   test("ends with the error of onError, and does not wait for it after a signal", async () => {

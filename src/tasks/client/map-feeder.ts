@@ -31,6 +31,8 @@ export class MapFeeder {
   #waiting: Waiting[] = [];
   /** The acknowledgements that the next batch owes. */
   readonly #acks: (() => void)[] = [];
+  /** The batches that were sent, and still owe theirs. */
+  #owingCount = 0;
   #count = 0;
   #hasWaited = false;
   #fillTimer: Timeout | undefined;
@@ -77,7 +79,9 @@ export class MapFeeder {
     this.#hasWaited = true;
     if (this.#waiting.length === 0) return;
     if (this.#chunk > 1) this.#fillTimer ??= startTimeout(() => this.flush(), MAP_CHUNK_FILL_MS);
-    else if (isForSource && source.isStalled?.()) for (const ack of this.#acks.splice(0)) ack();
+    // Only if nothing else can free the source, because these items are lost if the loop is then left.
+    else if (isForSource && this.#owingCount === 0 && source.isStalled?.())
+      for (const ack of this.#acks.splice(0)) ack();
   }
 
   /** Sends the items that wait. */
@@ -114,7 +118,9 @@ export class MapFeeder {
     const acks = this.#acks.splice(0);
     const holds = new DisposableStack();
     for (const { captured } of waiting) holds.use(captured.holds);
+    if (acks.length > 0) this.#owingCount++;
     const ackAll = () => {
+      this.#owingCount--;
       for (const ack of acks) ack();
     };
     const item = this.#itemOf(index, values, values.filter(isRef), acks.length > 0 ? ackAll : undefined, holds);
