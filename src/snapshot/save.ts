@@ -80,7 +80,7 @@ export async function saveFile(owner: Store, file: string, settings: SaveSetting
       const header = { generation, place: placeOf(path), ...(mark && { once: true as const }) };
       return await writeSnapshot(owner, writer, settings, header, lost);
     };
-    const beforeRename = (_: SaveResult, spare: string) => {
+    const beforeRename = (spare: string) => {
       using previous = SnapshotFile.open(path);
       // A load that begins during the save adds objects that the save has missed.
       if (stateOf(owner, path) !== state || inspected?.isLoadedNow?.()) return false;

@@ -18,7 +18,7 @@ import type { Job } from "../../tasks/state-machine/job.ts";
 export const MAX_RECENT_TASKS = 1000;
 /** Failures are retained separately too, so that a stream of successful tasks doesn't push them out. */
 export const MAX_RECENT_FAILURES = 200;
-export const MAX_RECENT_DEATHS = 100;
+const MAX_RECENT_DEATHS = 100;
 
 /** Limits on the console output retained per task. The oldest output is dropped first. */
 const MAX_LOG_LENGTH = 4096;

@@ -33,7 +33,7 @@ import { ByteWriter } from "./bytes.ts";
 /** A partial file that has not grown for this long is removed, even if its writer may be alive. */
 const ABANDONED_MS = 60_000;
 
-export interface ReplaceSettings<T> {
+export interface ReplaceSettings {
   /** Aborting it removes the partial file at once, so that the process can exit. */
   signal?: AbortSignal | undefined;
   /** The permissions of the file. Default: those of the file that it replaces. */
@@ -41,7 +41,7 @@ export interface ReplaceSettings<T> {
   /** Whether to wait until the file is on the disk. */
   isSynced?: boolean;
   /** Called right before the rename. If it returns false, the file is written again. `spare` is a temporary path. */
-  beforeRename?: (result: T, spare: string) => boolean;
+  beforeRename?: (spare: string) => boolean;
   /** Whether the file of a writer that began later makes this write unnecessary. Default: it does. */
   isOwnFile?: () => boolean;
 }
@@ -63,7 +63,7 @@ export function canonicalPath(path: string): string {
 export async function replaceFile<T>(
   file: string,
   write: (writer: ByteWriter) => Promise<T>,
-  settings: ReplaceSettings<T>,
+  settings: ReplaceSettings,
 ): Promise<T> {
   const target = canonicalPath(file);
   for (;;) {
@@ -77,7 +77,7 @@ export async function replaceFile<T>(
 async function tryReplace<T>(
   target: string,
   write: (writer: ByteWriter) => Promise<T>,
-  { signal, mode, isSynced, beforeRename, isOwnFile }: ReplaceSettings<T>,
+  { signal, mode, isSynced, beforeRename, isOwnFile }: ReplaceSettings,
 ): Promise<{ result: T } | undefined> {
   const startMs = unixMs();
   const before = statSync(target, { throwIfNoEntry: false });
@@ -103,7 +103,7 @@ async function tryReplace<T>(
     if (isSynced && !syncsWrites) await promisify(fsync)(fd);
     signal?.throwIfAborted();
     for (const path of earlier) remove(path);
-    if (beforeRename?.(result, `${partial}.partial`) === false) return undefined;
+    if (beforeRename?.(`${partial}.partial`) === false) return undefined;
     try {
       renameSync(partial, target);
     } catch (error) {

@@ -59,11 +59,7 @@ export function checkCallOptions(options: ActorCallOptions | undefined): CallLim
 }
 
 /** The part of an argument list that limits how long its call runs. */
-export function runLimitOf({
-  timeoutMs = Infinity,
-}: {
-  timeoutMs?: number | undefined;
-} = {}): { timeoutMs: number } | undefined {
+export function runLimitOf(timeoutMs = Infinity): { timeoutMs: number } | undefined {
   return timeoutMs === Infinity ? undefined : { timeoutMs };
 }
 
@@ -86,12 +82,9 @@ export function callWithin(pool: CallingPool, method: string, limits: CallLimits
 
 /** Like `callWithin`, for a generator. The limits apply until it has yielded its last value. */
 export function streamWithin(pool: CallingPool, method: string, limits: CallLimits, send: () => RefStream): RefStream {
-  if (limits.signal?.aborted)
-    return new RefStream(
-      cancelledResult(pool, method, limits.signal),
-      cancelledResult(pool, method, limits.signal),
-      pool,
-    );
+  const { signal } = limits;
+  if (signal?.aborted)
+    return new RefStream(cancelledResult(pool, method, signal), cancelledResult(pool, method, signal), pool);
   const stream = send();
   const { end, interrupt } = stream.limited();
   enforce(pool, method, limits, end, interrupt);

@@ -172,7 +172,7 @@ function cancel(call: DeferredCall): void {
   call.outbox.fail(call, cancelled(call.name));
 }
 
-export function cancelled(task: string, message = cancelledMessage(task, undefined)): Error {
+function cancelled(task: string, message = cancelledMessage(task, undefined)): Error {
   return requested(new TaskCancelledError(message, { task, pid: 0 }));
 }
 

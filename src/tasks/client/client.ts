@@ -62,7 +62,7 @@ import {
 } from "./task.ts";
 import { TaskCalls } from "./task-calls.ts";
 
-/** The calls in flight carry about this many bytes in their messages, so that those fit into the ring of one process. */
+/** Limit on the inline bytes of all calls in flight, so that their messages fit into the ring of one process. */
 const MAX_INLINE_IN_FLIGHT = 64 * 1024;
 const CALL_MESSAGE_BYTES = 128;
 
@@ -186,27 +186,21 @@ export abstract class PoolClient implements TaskPool {
     const kind = form === "stream" ? "call" : form;
     const key = keyOf(actor);
     this.#beginCall();
-    const { number, node, isIdempotent, concurrency = 1 } = actor;
-    const pending = pendingRefs(this.store, args);
-    const needs = pending.length === 0 ? undefined : pending.map(ref => refsOf(this.store).borrow(ref));
+    const { isIdempotent, concurrency = 1 } = actor;
     const [caller, actorCall] = [currentCaller(), currentContext()?.call];
     let stored: ObjectRef | undefined;
     const ended = kind === "run" && this.isHost ? Promise.withResolvers<string | undefined>() : undefined;
-    const onReply = ended?.resolve;
+    const sendMethod = this.#senderOf(actor, { method, actorCall, caller, onReply: ended?.resolve }, args, results);
     const send = (args: ObjectRef) => {
       stored = args;
-      const first = results[1] && refsOf(this.store).borrow(results[1]);
-      this.sendCall(
-        { number, node, isIdempotent },
-        { method, args, needs, result: results[0]!, first, actorCall, caller, onReply },
-      );
+      sendMethod(args);
     };
     const resultCount = form === "stream" ? 2 : 1;
     const request = { name: method, kind, key, priority: 0, actor, results, resultCount, send };
     let sent: Promise<ObjectRef> | undefined;
     try {
       // The caller enforces the timeout. The group needs it only to stop an actor that ignores that.
-      const list = withContext(args, captureContext(), isIdempotent ? runLimitOf(limits) : undefined);
+      const list = withContext(args, captureContext(), isIdempotent ? runLimitOf(limits?.timeoutMs) : undefined);
       sent = this.sender.submit(request, list, concurrency)?.then(() => results[0]!);
     } catch (error) {
       throw this.shutdown.failures.note(error);
@@ -218,6 +212,21 @@ export abstract class PoolClient implements TaskPool {
     this.shutdown.unread.watch(results[0]!, results, limits?.signal);
     if (form === "call") return results[0]!;
     return new RefStream(results[0] as ObjectRef<number>, results[1] as ObjectRef<StreamCell>, this, key);
+  }
+
+  // Returns the `CallRequest.send` of a method call, which waits for the pending refs among `values`.
+  #senderOf(
+    { number, node, isIdempotent }: ActorId,
+    { method, actorCall, caller, onReply }: Pick<MethodCall, "method" | "actorCall" | "caller" | "onReply">,
+    values: readonly unknown[],
+    results: readonly ObjectRef[],
+  ): (args: ObjectRef) => void {
+    const pending = pendingRefs(this.store, values);
+    const needs = pending.length === 0 ? undefined : pending.map(ref => refsOf(this.store).borrow(ref));
+    return args => {
+      const [result, first] = [results[0]!, results[1] && refsOf(this.store).borrow(results[1])];
+      this.sendCall({ number, node, isIdempotent }, { method, args, needs, result, first, actorCall, caller, onReply });
+    };
   }
 
   /** @internal Stops an actor once its calls have finished. @throws (rejects) UnfinishedCallsError, TaskError */
@@ -506,12 +515,12 @@ export abstract class PoolClient implements TaskPool {
     settings: MapSettings,
     extras: Pick<ArgumentList, "shared"> | undefined,
   ): MapTarget {
-    const { number, node, isIdempotent, concurrency = 1 } = actor;
+    const { isIdempotent, concurrency = 1 } = actor;
     const [context, caller, actorCall] = [captureContext(), currentCaller(), currentContext()?.call];
     const sharedRefs = settings.args.filter(isRef);
-    const runLimit = runLimitOf(limits);
+    const runLimit = runLimitOf(limits?.timeoutMs);
     // An idempotent group also stops a call that has outlasted its whole map.
-    const limit = runLimit ?? (isIdempotent ? runLimitOf(settings) : undefined);
+    const limit = runLimit ?? (isIdempotent ? runLimitOf(settings.timeoutMs) : undefined);
     const common = limit ? { ...extras, ...limit } : extras;
     const isGenerator = actor.generators?.includes(method) === true;
     const base = { name: method, key: keyOf(actor), priority: 0, actor, resultCount: isGenerator ? 2 : 1 };
@@ -521,15 +530,7 @@ export abstract class PoolClient implements TaskPool {
       onReply?: MethodCall["onReply"],
     ) => {
       this.checkOpen();
-      const pending = pendingRefs(this.store, [...items, ...sharedRefs]);
-      const needs = pending.length === 0 ? undefined : pending.map(ref => refsOf(this.store).borrow(ref));
-      const send = (args: ObjectRef) => {
-        const first = results[1] && refsOf(this.store).borrow(results[1]);
-        this.sendCall(
-          { number, node, isIdempotent },
-          { method, args, needs, result: results[0]!, first, actorCall, caller, onReply },
-        );
-      };
+      const send = this.#senderOf(actor, { method, actorCall, caller, onReply }, [...items, ...sharedRefs], results);
       const result = () =>
         isGenerator ? new RefStream(results[0] as never, results[1] as never, this, base.key) : results[0]!;
       return this.sender.submit({ ...base, kind, results, signal, send }, list, concurrency)?.then(result) ?? result();

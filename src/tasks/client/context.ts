@@ -34,7 +34,6 @@ export interface TaskContext {
 /** A `TaskContext` plus the job number that the host assigned. */
 export interface JobContext extends TaskContext {
   readonly job: number | undefined;
-  attempt: number;
   /** See `Assignment`. */
   readonly actor: number | undefined;
   readonly call: number | undefined;

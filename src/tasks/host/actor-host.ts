@@ -254,7 +254,7 @@ export class ActorHost {
 
   /** Brings `hasResult` up to date. */
   takeReplies(): void {
-    this.#process?.takeReplies();
+    this.#process?.child.takeReplies();
   }
 
   /** Cancels the call with this result, whether or not it has started. Returns false if there is no such call. */
@@ -402,7 +402,7 @@ export class ActorHost {
       reportsAtOnce: guest !== undefined,
       origin: this.#services.scheduler.history.journal && workers.open.origin,
     };
-    const [expire, kill] = [this.#expire.bind(this), () => this.#process?.kill()];
+    const [expire, kill] = [this.#expire.bind(this), () => this.#process?.child.kill()];
     const timers = new CallTimers({ store, state: this.#state, expire, kill });
     this.#process = new ActorProcess(store, workers, message, this.#processEvents, timers);
     this.#pid = this.#process.child.pid;

@@ -88,11 +88,6 @@ export class ActorProcess {
       .catch(error => void (signal.aborted || events.onConstructed({ error })));
   }
 
-  /** See `Child.takeReplies`. */
-  takeReplies(): void {
-    if (this.child instanceof Child) this.child.takeReplies();
-  }
-
   /** Runs the actor's dispose method, if it has one. Returns a message if that has failed. */
   async dispose(): Promise<string | undefined> {
     if (!this.#isDisposable || this.child.hasEnded) return undefined;
@@ -111,11 +106,6 @@ export class ActorProcess {
     // The method has had its time.
     if (this.child instanceof Child) this.child.state.delayExit(-timeoutMs);
     return failure;
-  }
-
-  kill(): void {
-    if (this.child instanceof Child) this.child.kill();
-    else void this.child.end();
   }
 
   #readTraits(store: Store): void {

@@ -29,7 +29,7 @@ export interface Call extends QueuedCall {
   wait: AbortController | undefined;
   /** Whether the actor has sent its result in place of storing it. */
   hasReplied: boolean;
-  /** Set once the history of this node or another has it. */
+  /** Set once the call has been counted, on this node or another. */
   outcome: CallOutcome | undefined;
   /** Whether it was unfinished when its actor was stopped. */
   isAborted?: boolean;
@@ -38,6 +38,10 @@ export interface Call extends QueuedCall {
 /** Whether a call has its value or error, or has lost its result. The actor may not have reported it yet. */
 export function hasResult(store: GatedStore, { hasReplied, request }: Call): boolean {
   return hasReplied || !isPending(store, request.result);
+}
+
+function outcomeOfError({ isRequested }: { readonly isRequested?: boolean | undefined }): CallOutcome {
+  return isRequested ? "cancelled" : "failed";
 }
 
 export interface QueueEvents {
@@ -141,7 +145,7 @@ export class ActorQueue {
     if (call.request.onEnd !== undefined) call.outcome ??= "cancelled";
     // The caller stores the error of a timeout before it cancels. The actor may never report the call.
     const error = call.outcome === undefined && this.#storedError(call);
-    if (error) this.#count(call, error.isRequested ? "cancelled" : "failed", error);
+    if (error) this.#count(call, outcomeOfError(error), error);
     if (call.state !== "sent") this.drop(call);
   }
 
@@ -152,7 +156,7 @@ export class ActorQueue {
   fail(call: Call, failure: Failure): void {
     rejectResults(this.#store, resultsOf(call.request), failure);
     this.cancelSubtasks(call.number);
-    this.#count(call, failure.data.isRequested ? "cancelled" : "failed", this.#history.journal && errorTextOf(failure));
+    this.#count(call, outcomeOfError(failure.data), this.#history.journal && errorTextOf(failure));
     this.remove(call);
   }
 
@@ -178,9 +182,8 @@ export class ActorQueue {
     const isUnknown =
       hasFailed === undefined || (hasFailed && run?.[2] === undefined && this.#history.journal !== undefined);
     const error = isUnknown && call.outcome === undefined ? this.#storedError(call) : run?.[2];
-    const isCancelled = error === undefined ? call.isCancelled : error.isRequested;
     const isDone = error === undefined && !hasFailed;
-    this.#count(call, isDone ? "done" : isCancelled ? "cancelled" : "failed", error, run);
+    this.#count(call, isDone ? "done" : outcomeOfError(error ?? { isRequested: call.isCancelled }), error, run);
     this.remove(call);
   }
 
@@ -218,7 +221,7 @@ export class ActorQueue {
         add(name, "running", 1);
       } else {
         const error = this.#storedError(call);
-        add(name, error === undefined ? "done" : error.isRequested ? "cancelled" : "failed", 1);
+        add(name, error === undefined ? "done" : outcomeOfError(error), 1);
       }
     }
   }

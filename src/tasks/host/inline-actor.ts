@@ -41,6 +41,13 @@ export class InlineActor {
     dispose: () => void this.#runner?.dispose(),
   });
 
+  /** No-op, because this actor stores all its results. */
+  takeReplies(): void {}
+
+  kill(): void {
+    void this.end();
+  }
+
   /** Stops the actor. A running call cannot be interrupted, so its result is ignored. */
   async end(): Promise<void> {
     if (this.#hasEnded) return;

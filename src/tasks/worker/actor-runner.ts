@@ -206,8 +206,8 @@ export class ActorRunner {
   }
 
   #assignmentOf(call: number): Assignment {
-    const { number: actor, assignment: { attempt = 1, resources = {} } = {} } = this.#message;
-    return { attempt, resources, actor, call };
+    const { number: actor, assignment } = this.#message;
+    return { attempt: assignment.attempt, resources: assignment.resources, actor, call };
   }
 
   #next(): void {
