@@ -43,7 +43,7 @@ export const DEFAULT_TIMEOUTS = {
   importMs: 30_000,
   /** How long a closing pool or a disposed actor waits for its calls by default. */
   closeMs: 30_000,
-  /** After a failure, they warn once they have waited this long. */
+  /** After a failure, a closing pool or a disposed actor warns once it has waited this long. */
   slowCloseMs: 2000,
   /** A closing pool stops waiting for the reader of a stream that has not asked for a value for this long. */
   idleReaderMs: 3000,

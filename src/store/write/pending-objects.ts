@@ -24,7 +24,7 @@ const SMALL_BYTES = 4096;
 const QUERIED_REF = new Int32Array(REF_WORDS);
 const QUERIED_STATE = new Int32Array(1);
 
-/** Gets a small encoded value in place of the store, and returns whether it has taken it. */
+/** Sends a small encoded value instead of storing it. Returns false if the value must be stored. */
 export type Inliner = (encoded: string) => boolean;
 
 /** Objects whose ref exists before their value does: the results of tasks, and the objects of other nodes. */

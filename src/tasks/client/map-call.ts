@@ -121,7 +121,7 @@ export class MapCall {
     }
   }
 
-  // Returns how many of the items are done with.
+  // Returns the number of items that have finished or failed.
   async #runPiece(packed: readonly Packed[], start: number): Promise<number> {
     const { pool } = this.#job;
     const { store } = pool;

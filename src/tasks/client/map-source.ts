@@ -24,7 +24,7 @@ export interface Step {
   readonly value: unknown;
   /** `value` is the error that ends the job. */
   readonly isError?: boolean;
-  /** Called once the loop has what has come of it. */
+  /** Called once the loop has received the results of this item. */
   readonly ack?: (() => void) | undefined;
   /** Set if the item had to be captured before its turn. */
   readonly captured?: CapturedItem | undefined;

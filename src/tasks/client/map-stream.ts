@@ -18,7 +18,7 @@ import { MapQueue } from "./map-queue.ts";
 import type { Source, Step } from "./map-source.ts";
 import { MapWindow } from "./map-window.ts";
 
-/** The positions after which `#end` keeps no calls, and all of them. */
+/** Values of `lastKept` with which `#end` cancels all calls, or none. */
 const [NONE, ALL] = [-1, Infinity];
 
 const errorStep = (value: unknown, ack?: Step["ack"]): Step => ({ value, isError: true, ack });
@@ -47,7 +47,7 @@ export class MapStream implements Source {
   readonly #discarded = new AbortController();
   #closed: Promise<unknown> | undefined;
   #isPulling = false;
-  /** What waits: the source and calls for room, and the reader for a result. */
+  /** These resume the source and the paused calls when there is room, and the reader when there is a result. */
   #onRoom: (() => void) | undefined;
   readonly #paused = new Map<MapCall, () => void>();
   #onOutput: (() => void) | undefined;
@@ -299,7 +299,7 @@ export class MapStream implements Source {
     this.#onRoom = undefined;
   }
 
-  // Closing the pool waits for a reader. One that has dropped its iterator never says so, but stops asking for results.
+  // Closing the pool waits for a reader. A dropped iterator is never closed, so an idle reader counts as gone.
   #noteReader(): void {
     this.#readAt = now();
     if (this.#endReading !== undefined || this.#cleanUp.disposed) return;

@@ -154,7 +154,7 @@ export class UnreadFailures {
     this.#timer = startTimeout(check, this.#intervalMs).unref();
   }
 
-  /** Looks for failures now. Returns the number of results that are left. */
+  /** Checks for failures now. Returns the number of results that are left. */
   check(isLast = false): number {
     // Decoding an error and warning of it run application code, which may make further calls.
     for (const watch of this.#watches.splice(0)) {

@@ -23,12 +23,12 @@ interface GroupCall extends Loan {
   readonly request: MethodCall;
   ticket: BareRef | undefined;
   lentAt: number;
-  /** How many calls its actor had to run one after the other when it got this one, including it. */
+  /** Its position in its actor's queue when it was lent, in rounds of `concurrency` calls, starting at 1. */
   depth: number;
   /** Whether it may be waiting behind other calls of its actor. */
   isAhead: boolean;
   deaths: number;
-  /** It computes a lost result, for which the calls that the actors have may be waiting. So it waits for none of them. */
+  /** It recomputes a lost result that the actors' calls may be waiting for, so it must not queue behind them. */
   readonly isUrgent: boolean;
 }
 

@@ -41,7 +41,7 @@ export interface Placement extends OtherNodes {
     readonly all: Iterable<Pick<MethodCall, "result" | "origin" | "client">>;
     /** The number of this client's unfinished calls that it has not cancelled. */
     countOf(owner: number | undefined): number;
-    /** The same for the calls of one actor. */
+    /** The number of unfinished calls of this actor that have not been cancelled. */
     countTo(actor: ActorAddress): number;
   };
   /** Collects the `waitingCalls` of the other nodes. */

@@ -25,7 +25,7 @@ export const LINK_BYTES = 3 * RING_BYTES;
 const RECEIVER = FIRST_FREE_WORD;
 const IPC_READ = FIRST_FREE_WORD + 1;
 
-/** What the receiver does. Whoever wakes it sets AWAKE, so that it is woken only once. */
+/** The receiver's state. Whoever wakes it sets AWAKE, so that it is woken only once. */
 const Receiver = {
   /** It has not mapped the memory yet. */
   ABSENT: 0,

@@ -49,7 +49,7 @@ export type PackedRuns = readonly number[];
 
 /**
  * The indexes of a call's fields in `PackedRuns`, and its length. `ticket` is the job's place in the `WorkerState`.
- * If `inline` is not 0, that many of the message's `values` are the arguments, in place of `args`.
+ * `inline` is the length of the argument list in the message's `values`, or 0 if `args` refers to a stored one.
  */
 export const Run = { job: 0, task: 1, args: 2, result: 7, flags: 12, ticket: 13, inline: 14, size: 15 } as const;
 
@@ -253,7 +253,7 @@ export const CONSTRUCTOR_CALL = 0;
 export interface CallMessage {
   readonly job: number;
   readonly method: string;
-  /** Or the number of the message's `values` that are the arguments. */
+  /** A ref to the argument list, or its length in the message's `values` if it is inline. */
   readonly args: RefWords | number;
   readonly result: RefWords;
   /** See `MethodCall.onReply`. */

@@ -1,4 +1,4 @@
-/** How fast tasks are sent and retried. Hosts and workers both compute this. */
+/** How fast calls are sent and retried. */
 
 import { backoffDelay } from "../../base/async/backoff.ts";
 import { MAX_RETRY_DELAY_MS, RETRY_DELAY_MS, WORKER_POLL_MS } from "../timeouts.ts";

@@ -39,7 +39,7 @@ export interface MethodEnd {
   readonly error?: ErrorText | undefined;
 }
 
-/** The end of an actor's process that nobody has asked for. */
+/** An unexpected exit of an actor's process. */
 export interface ActorDeath {
   readonly id: string;
   readonly type: string;
@@ -94,7 +94,7 @@ export class TaskHistory {
 
   readonly record = (task: FinishedTask, job: Job, error?: ErrorText): void => {
     this.#addRun(task);
-    // Its argument was cancelled.
+    // A task that fails because an argument was cancelled counts as cancelled too.
     if (error?.isRequested) job.wasCancelled = true;
     if (this.#meanUs.size > MAX_MEANS) this.#meanUs.clear();
     const mean = this.#meanUs.get(task.task) ?? this.#meanUs.getOrInsert(task.task, { value: task.duration });

@@ -328,7 +328,7 @@ export class ActorRunner {
       .catch(() => true);
   }
 
-  // Returns whether the report should not wait, because the next call may block the thread for as long.
+  // Returns whether to report the call at once, because the next call may block the thread for as long.
   #noteRun(job: number, start: number, error: ErrorText | undefined): boolean {
     const ms = now() - start;
     const times = [
