@@ -93,7 +93,7 @@ export function testGeneratorMethods(pool: () => PoolClient, create: Create): vo
       expect([values, error.constructor, error.cause.message]).toEqual([range(count), TaskError, "out of tokens"]);
     }
     expect((await errorOf(model.disguised())).message).toContain("async *disguised()");
-    expect((await errorOf(pool().map(model.tokens as never, [1]))).message).toContain("cannot run the generator");
+    expect(await pool().map(model.tokens, [1, 2])).toEqual([0, 0, 1]);
     expect(() => (model.state() as never as RefStream)[Symbol.asyncIterator]()).toThrow("not a generator function");
   }, 60_000);
 
