@@ -84,6 +84,9 @@ export const batches = task(import.meta, "batches", function* (length: number, b
 export const upTo = task(import.meta, "upTo", function* (count: number) {
   for (let i = 0; i < count; i++) yield i;
 });
+export const paced = task(import.meta, "paced", async function* (count: number) {
+  for (let i = 0; i < count; i++) yield await sleep(3, i);
+});
 export const lastByte = task(import.meta, "lastByte", (bytes: Uint8Array) => bytes.at(-1)!);
 export const unencodable = task(import.meta, "unencodable", (is: boolean): unknown => (is ? new WeakMap() : 0));
 

@@ -11,7 +11,7 @@ import { Channel } from "../../../src/channel/index.ts";
 import { hasOverflowed } from "../../support/overflow.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { until } from "../../support/until.ts";
-import { batches, linesIn, Model, same, step, work } from "../batch-jobs.ts";
+import { batches, linesIn, Model, paced, same, spread, step, work } from "../batch-jobs.ts";
 import { testMaps } from "../map-checks.ts";
 import { errorOf, onEachPool } from "../pool-kinds.ts";
 
@@ -26,6 +26,44 @@ onEachPool((poolOf, kind) => {
 
   const stages = (count: number, source: AsyncIterable<unknown>): AsyncGenerator<unknown> =>
     count === 1 ? poolOf().mapIterable(same, source) : poolOf().mapIterable(same, stages(count - 1, source));
+
+  test.if(kind === "a pool")(
+    "a generator's timeout excludes a pause that begins while the loop blocks the pool's thread",
+    async () => {
+      let count = 0;
+      for await (const _ of poolOf().mapIterable(paced.with({ timeout: 1500 }), [60]))
+        if (++count === 10) Bun.sleepSync(1600);
+      expect(count).toBe(60);
+    },
+    60_000,
+  );
+
+  test("a generator task that yields and then ignores its timeout fails", async () => {
+    const gate = newFile();
+    const items = [{ value: 0, count: 20, log: newFile(), gate, isDeaf: true }];
+    const values = poolOf().mapIterable(spread.with({ timeout: 1000 }), items);
+    expect((await errorOf(Array.fromAsync(values))).message).toContain("longer than 1000 ms");
+    writeFileSync(gate, "");
+  }, 60_000);
+
+  test.if(kind === "a pool")(
+    "a stuck item does not take with it a generator that waits for the loop",
+    async () => {
+      await using group = await Model.createGroup({ size: 1, concurrency: 2, idempotent: true });
+      const items = [
+        { value: 0, count: 600 },
+        { value: 1, count: 0, log: newFile(), gate: newFile(), isDeaf: true },
+      ];
+      const failed: number[] = [];
+      const onError = (error: { index: number }) => void failed.push(error.index);
+      let count = 0;
+      // The timeout, the grace period, and the timeout that the other calls get
+      for await (const _ of poolOf().mapIterable(group.with({ timeout: 1500 }).call.repeat, items, { onError }))
+        if (++count === 1) await Bun.sleep(4300);
+      expect([count, failed]).toEqual([600, [1]]);
+    },
+    60_000,
+  );
 
   test("takes its iterator at the call", async () => {
     const lines = createInterface({ input: Readable.from(["a\nb\n"]) });

@@ -22,6 +22,8 @@ export class CallTimers {
   readonly #actor: TimedActor;
   /** By call number. */
   readonly #timers = new Map<number, Timeout>();
+  /** A kill waits until then for generators that their readers hold up, because those could not run again. */
+  #pauseDeadline = 0;
 
   constructor(actor: TimedActor) {
     this.#actor = actor;
@@ -30,6 +32,8 @@ export class CallTimers {
   onClock({ clock: number, timeoutMs, leftMs }: WorkerReports["clock"]): void {
     const call = this.#actor.state.calls.get(number);
     this.#cancel(number);
+    if (call?.request.first !== undefined && !hasResult(this.#actor.store, call))
+      this.#pauseDeadline = now() + timeouts.actorWarningMs;
     if (call === undefined || leftMs === undefined) return;
     // The actor itself reports the end of the time only if its thread is free.
     const isResponsive = leftMs === 0;
@@ -39,7 +43,8 @@ export class CallTimers {
       if (isResponsive || !loan?.isRetryable || !this.#hasNeighbours(call)) this.#actor.expire(call, timeoutMs);
     };
     const kill = (deadline: number) => {
-      if (this.#hasNeighbours(call) && now() < deadline) this.#after(-number, DRAIN_POLL_MS, () => kill(deadline));
+      const mayWait = isResponsive && now() < Math.max(deadline, this.#pauseDeadline);
+      if (mayWait && this.#hasNeighbours(call)) this.#after(-number, DRAIN_POLL_MS, () => kill(deadline));
       else this.#actor.kill();
     };
     const onIgnored = () => {
@@ -48,7 +53,7 @@ export class CallTimers {
       if (!call.isCancelled && hasResult(this.#actor.store, call)) return;
       if (loan?.isRetryable) {
         this.verdict = `it was killed, because a call of "${method}" ran for more than ${timeoutMs} ms`;
-        kill(isResponsive ? now() + timeoutMs : 0);
+        kill(now() + timeoutMs);
       } else {
         const text = `A call of "${method}" ignores its timeout, and holds up its actor. Use taskContext().signal, or a group with idempotent: true, which restarts such an actor.`;
         this.#after(number, timeouts.actorWarningMs, () => warnOnce("PLASMID_STALLED", text));

@@ -557,8 +557,8 @@ export interface WorkerReports {
     returnsQueue?: true | undefined;
   };
   retry: { retry: number };
-  /** The generator of a map waits for its reader, or goes on. */
-  paused: { paused: number; isPaused: boolean };
+  /** The generator of a map waits for its reader, or goes on after it has run for `ranMs`. */
+  paused: { paused: number; ranMs: number | undefined };
   /** Whether results are waiting for space in the store. */
   isFull: { isFull: boolean };
   /** Calls that an actor has finished, and those of them that have `failed`. A server also gets their `runs`, by number. */

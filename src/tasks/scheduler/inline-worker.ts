@@ -129,7 +129,7 @@ export class InlineWorker implements Executor {
       this.#host.emit({ type: "started", worker: this.#worker, job });
       return true;
     };
-    const report = (isPaused: boolean) => this.#host.emit({ type: "paused", worker: this.#worker, job, isPaused });
+    const report = (ranMs?: number) => this.#host.emit({ type: "paused", worker: this.#worker, job, ranMs });
     const mayRetry = job.hasRetriesLeft;
     const assignment = sharedUnits
       ? { ...job.assignment, attempt: job.attempt, resources: { ...sharedUnits, ...job.units } }

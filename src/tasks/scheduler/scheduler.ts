@@ -564,7 +564,9 @@ export class Scheduler {
       if (job.state === "delayed") job.queuedAt = now();
       this.emit({ type: "timer", job });
     };
-    this.#timers.set(job, startUserTimeout(fire, Math.min(ms, MAX_TIMER_MS)));
+    // If this thread was blocked, the report that a generator has paused may still be unread.
+    const onDue = job.call.stream && job.call.each ? () => this.#timers.set(job, startUserTimeout(fire, 1)) : fire;
+    this.#timers.set(job, startUserTimeout(onDue, Math.min(ms, MAX_TIMER_MS)));
   }
 
   #dropArguments({ args, isGuest, actor }: TaskCall, isLeftToOwner: boolean): void {

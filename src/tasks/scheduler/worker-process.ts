@@ -227,9 +227,9 @@ export class WorkerProcess implements Executor {
         const job = this.#remove(retry);
         if (job !== undefined) this.#host.emit({ type: "finished", worker: this.#worker, job, outcome: "retry" });
       },
-      paused: ({ paused, isPaused }) => {
+      paused: ({ paused, ranMs }) => {
         const job = this.#sent.get(paused)?.job;
-        if (job !== undefined) this.#host.emit({ type: "paused", worker: this.#worker, job, isPaused });
+        if (job !== undefined) this.#host.emit({ type: "paused", worker: this.#worker, job, ranMs });
       },
       ready: () => this.#host.emit({ type: "ready", worker: this.#worker }),
       blocked: ({ blocked: count, isVacant }) => {

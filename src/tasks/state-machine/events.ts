@@ -72,8 +72,8 @@ export type Event =
   /** Follows a batch of `count` finished jobs, which took `ms` together. */
   | { type: "reported"; worker: Worker; count: number; ms: number; rss: number }
   | { type: "blocked"; worker: Worker; count: number; isVacant?: boolean | undefined }
-  /** A map's generator waits for its reader, which does not count toward its timeout, or goes on. */
-  | { type: "paused"; worker: Worker; job: Job; isPaused: boolean }
+  /** A map's generator waits for its reader, which does not count toward its timeout, or goes on after `ranMs` of running. */
+  | { type: "paused"; worker: Worker; job: Job; ranMs: number | undefined }
   | { type: "threadBlocked"; worker: Worker; isBlocked: boolean }
   | { type: "full"; worker: Worker; isFull: boolean }
   | { type: "retire"; worker: Worker }

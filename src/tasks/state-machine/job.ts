@@ -129,8 +129,6 @@ class TaskJob {
   predecessor = 0;
   /** When the job's timer fires, if it has one. */
   timerAt: number | undefined;
-  /** While it is paused, what is left of its timeout. */
-  leftMs: number | undefined;
   /** The job's place in its `JobQueue` list. */
   rank = 0;
   previous: TaskJob | undefined;

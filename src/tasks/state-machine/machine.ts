@@ -213,12 +213,13 @@ function onBlocked(state: State, { worker, count, isVacant = false }: EventOf<"b
   else if (!isVacant) recallQueued(state, worker, [...worker.jobs.values().filter(({ isShared }) => !isShared)]);
 }
 
-function onPaused(state: State, { worker, job, isPaused }: EventOf<"paused">): void {
-  if (job.call.options.timeoutMs === undefined) return;
+// The worker measures the time, because its reports arrive late while the loop blocks this thread.
+function onPaused(state: State, { worker, job, ranMs }: EventOf<"paused">): void {
+  const { timeoutMs } = job.call.options;
+  if (timeoutMs === undefined) return;
   advance(state, worker, job, "running");
   if (job.worker !== worker.id || job.state !== "running") return;
-  if (isPaused) job.leftMs = Math.max(0, job.timerAt! - state.now);
-  state.setTimer(job, isPaused ? undefined : job.leftMs);
+  state.setTimer(job, ranMs === undefined ? undefined : Math.max(0, timeoutMs - ranMs));
 }
 
 function onRecalled(state: State, { worker, jobs }: EventOf<"recalled">): void {

@@ -29,8 +29,8 @@ export interface PendingResults {
   readonly used: UsedArguments;
   /** Collects the errors that end the call without being thrown by it. Only set if a propagator waits for them. */
   readonly errors?: unknown[] | undefined;
-  /** Called when a generator pauses for its reader. Returns a function to call when the pause ends. */
-  readonly onPause?: (() => () => void) | undefined;
+  /** Called when a generator pauses for its reader, with its time so far. Returns a function to call when the pause ends. */
+  readonly onPause?: ((ranMs: number) => () => void) | undefined;
 }
 
 /** Measuring smaller results would cost more than an overestimate. */

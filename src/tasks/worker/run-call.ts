@@ -48,10 +48,10 @@ export interface RunnableCall extends Pick<UsedArguments, "makeRoom">, Pick<Pend
 }
 
 /** Returns an `onPause` that reports the start and the end of each pause. */
-export function pauseReporter(report: (isPaused: boolean) => void): RunnableCall["onPause"] {
-  return () => {
-    report(true);
-    return () => report(false);
+export function pauseReporter(report: (ranMs?: number) => void): RunnableCall["onPause"] {
+  return ranMs => {
+    report();
+    return () => report(ranMs);
   };
 }
 

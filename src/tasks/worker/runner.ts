@@ -168,7 +168,7 @@ export class Runner {
         isAwaited: (flags & RunFlag.AWAITED) !== 0,
         consumes: (flags & RunFlag.CONSUMES) !== 0,
         ticket,
-        onPause: each ? pauseReporter(isPaused => this.#link.send({ paused: job, isPaused })) : undefined,
+        onPause: each ? pauseReporter(ranMs => this.#link.send({ paused: job, ranMs })) : undefined,
         mayStart: begin,
         mayFail: begin,
         reply: (flags & RunFlag.REPLIES) === 0 ? undefined : value => this.#link.reply(job, value),

@@ -3,7 +3,7 @@ import { Code } from "../../native/code.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { inEmptyContext } from "../../runtime/context/empty-context.ts";
-import { startInterval } from "../../runtime/time/clock.ts";
+import { now, startInterval } from "../../runtime/time/clock.ts";
 import { gateOf, maintenanceOf, pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { type AnyIterator, ownTurn, whenReturned } from "../client/returned.ts";
@@ -52,16 +52,21 @@ export async function sendStream(
   const resume = () => values.next();
   let checkpoint: ObjectRef | undefined;
   let isUnread = false;
+  /** When the generator started, moved forward by each pause. */
+  let startedAt = now();
   const shouldStop = () => {
     isUnread ||= !cancellation.signal.aborted && !isPending(store, cell);
     if (isUnread) cancellation.abort();
     return cancellation.signal.aborted;
   };
   const hasLeft = () => checkpoint !== undefined && isStored(store, checkpoint) && store.peek(checkpoint) === false;
+  // A call that has been failed for its timeout may never yield again, and its reader would wait for that.
+  const wakeReader = () => count > 0 && isStored(store, end) && pendingOf(store).fail(cell, Code.LOST);
   const poll = startInterval(() => {
     // A process that has died may have been the last to hold the stream.
     gateOf(store).tryNow(() => store.closed || maintenanceOf(store).reap());
-    shouldStop();
+    // A task is failed only after a grace period, and its process may live on.
+    if (shouldStop()) gateOf(store).tryNow(() => store.closed || wakeReader());
   }, UNREAD_STREAM_POLL_MS).unref();
   const ended = new AbortController();
   // Outside the task's context, where the wait would make the task count as blocked.
@@ -69,8 +74,6 @@ export async function sendStream(
     inEmptyContext(() =>
       store.get(gate, { signal: ended.signal }).then(goesOn => goesOn || cancellation.abort(), ignore),
     );
-  // A call that has been failed for its timeout may never yield again, and its reader would wait for that.
-  const wakeReader = () => count > 0 && isStored(store, end) && pendingOf(store).fail(cell, Code.LOST);
   const forgetSignal = whenAborted(cancellation.signal, () => gateOf(store).run(wakeReader, ignore));
   try {
     while (!shouldStop() && !hasLeft()) {
@@ -104,7 +107,11 @@ export async function sendStream(
       next[Symbol.dispose]();
       cell = next;
       // Pause until the reader has moved past the previous group of values, so that at most two groups are unread.
-      if (last === undefined || (await waitForReader(store, last, cancellation.signal, onPause?.()))) continue;
+      if (last === undefined) continue;
+      const ranMs = now() - startedAt;
+      const goesOn = await waitForReader(store, last, cancellation.signal, onPause?.(ranMs));
+      startedAt = now() - ranMs;
+      if (goesOn) continue;
       checkpoint = last;
       break;
     }
