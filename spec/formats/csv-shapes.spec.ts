@@ -138,6 +138,8 @@ test.each([
   [`name,city,n${"\n長谷川,京都,1".repeat(8)}`, "以上,,"],
   ["id,name,a,b\n1,Ann,,\n2,,,\n3,Cy,x,", "Ende,,,"],
   ["name,city\nAnn,Rome\nBob,Oslo", "Page 1,"],
+  ["id,n\n1,50\n2,81", "2 rows were selected,"],
+  ["id\n17\n25", "2 rows were selected"],
   ["land,n\nA,1203\nB,877", "Rounded,2081"],
   ["land,n,share\nA,1 200,40%\nB,1 800,60%", "Σ,3 000,100%"],
   ["land,n\nA,$0.34\nB,$10.34\nC,-$2.00", "Alle,$8.68"],
@@ -196,6 +198,9 @@ test.each([
   "name,city,age\nAnn,Rome,30\nBob,Oslo,41\nCarol,,",
   "id,name,city\n1,Ann,Rome\n2,,",
   "chromosome,genes\n21,234\n22,488\nX,842",
+  "rooms,households\n1,50\n2,81\n3,64\n4 or more,12",
+  "Alter,n\n0-14,5\n15-64,30\n65 und mehr,9",
+  "place,driver,team,laps,time\n1,Ann,Red,50,1:30\n2,Bob,Blue,50,1:32\nDNF,Di,Red,12,Engine",
 ])("a table needs no option: %j", async text => {
   expect(await read(text)).toEqual(modelOf(rowsOf(text)));
 });

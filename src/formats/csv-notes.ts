@@ -12,7 +12,7 @@ import {
 import { type Row, trimmed } from "./csv-rows.ts";
 
 /** The forms that set text apart from a column in which no cell has them: a mark, a phrase, several words, and digits or symbols. */
-const FORMS = [MARKED, /^\p{Lu}.* \p{Ll}/u, / .* /, /^\P{L}|\d/u];
+const FORMS = [MARKED, /^\p{Lu}.* \p{Ll}/u, /^\D.* .* /, /^\P{L}|\d/u];
 /** Text that is alone in its row may have this many bytes more than the longest cell above; twice as many in a pair. */
 const MAX_EXTRA_BYTES = 4;
 /** After this many fuller records, a row with one cell is no record by chance: without and with an empty row. */
@@ -55,7 +55,7 @@ function isNote(cells: Cells, records: readonly Cells[], isApart: boolean, optio
   const hasGaps = isLabel ? count < most : count < least && 2 * count <= most;
   const isLone = count === 1 && least > (isApart ? 1 : 2) && records.length >= MIN_FULL[+isApart]!;
   // A word among values in the first column, together with another cell of the wrong type, is evidence enough.
-  const types = isLabel && foreign[1] && records[1] ? 2 : +(2 * foreign.length >= Math.max(1, filled.length));
+  const types = 2 * foreign.length < Math.max(1, filled.length) ? 0 : isLabel && foreign[1] && records[1] ? 2 : 1;
   return types + +(isText && (hasForm || isLone)) + +(isApart || hasGaps) >= 2;
 }
 
