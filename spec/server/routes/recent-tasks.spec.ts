@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../../scripts/paths.ts";
+import type { HostReport } from "../../../src/server/tasks/host-report.ts";
 import type { TaskRecord } from "../../../src/server/tasks/task-journal.ts";
 import { type ConnectedPool, Pool } from "../../../src/tasks/index.ts";
 import { until } from "../../support/until.ts";
@@ -117,6 +118,11 @@ test("an actor's method that throws, its crash and its constructor leave their r
   const { tasks: all, failures } = await recent();
   expect(failures.slice(0, 3).map(({ id }) => id)).toEqual([broken.id, crashed.id, thrown.id]);
   expect(all.filter(({ task }) => task.startsWith("Uploader"))).toHaveLength(4);
+  const { deaths } = (await (await server.fetch("/v1/stores/main/tasks")).json()) as HostReport;
+  expect(deaths).toMatchObject([
+    { type: "Uploader", pid: broken.pid, cause: broken.error!.message, willRestart: false },
+    { type: "Uploader", pid: crashed.pid },
+  ]);
 });
 
 test("an actor's call that times out has failed, and one that its caller aborts is cancelled", async () => {

@@ -495,7 +495,7 @@ export class ActorHost {
     const willRestart = !this.#isStopping && exit.mayRestart && (isRestartFree || this.#state.hasRestartsLeft);
     this.#startFailure = undefined;
     const event = hasFailedToStart ? "failed to start" : how === "left" && exit.mayRestart ? "left its node" : "died";
-    if (!this.#isStopping) this.#noteLoss(`actor ${event}`, exit.why, willRestart);
+    if (!this.#isStopping || hasFailedToStart) this.#noteLoss(`actor ${event}`, exit.why, willRestart);
     for (const call of this.#state.close(how)) this.#fail(call, this.#isStopping ? this.exitReason : exit);
     for (const call of this.#state.calls.values()) {
       if (call.isCancelled) this.queue.drop(call);

@@ -62,7 +62,7 @@ function summary(store: string, report: TaskReport): HTMLElement[] {
   ]);
   const shown = deathCount > deaths.length ? `The last ${deaths.length} of ${countText(deathCount)}.` : "";
   const about =
-    "Since the server started. A map's chunk or batch is one call. The duration is the median of the latest calls.";
+    "Received since the server started; clients may hold more. A map's chunk or batch is one call. Durations are recent medians.";
   return [
     facts({
       Waiting: countText(waiting),
