@@ -10,12 +10,18 @@ const NO_NUMBERS: readonly number[] = [];
 /** A message's `values` become the frame's bytes, where they need no escapes. */
 export function frameOf(message: Partial<WorkerCommands["run"] & WorkerReports["done"]>): Frame {
   const { run, done, values: bytes = "" } = message;
-  if (run !== undefined && !(message.tasks ?? message.more ?? message.stamps ?? message.assignments))
-    return { kind: Kind.RUN, numbers: run, text: "", bytes };
-  if (done !== undefined && !(message.errors ?? message.sizes ?? message.returnsQueue))
+  if (run !== undefined && countFields(message) === 2) return { kind: Kind.RUN, numbers: run, text: "", bytes };
+  if (done !== undefined && countFields(message) === 3)
     return { kind: Kind.DONE, numbers: [...done, message.ms!, message.rss!], text: "", bytes };
   const text = JSON.stringify(bytes === "" ? message : { ...message, values: "" });
   return { kind: Kind.JSON, numbers: NO_NUMBERS, text, bytes };
+}
+
+// Shows whether a message has any of its optional fields.
+function countFields(message: Readonly<Record<string, unknown>>): number {
+  let count = 0;
+  for (const key in message) if (message[key] !== undefined) count++;
+  return count;
 }
 
 /** Returns undefined for a damaged frame. */

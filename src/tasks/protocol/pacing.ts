@@ -12,6 +12,14 @@ export const MAX_UNSTORED = 8;
 /** About what it costs to wake a process, in microseconds. Calls that take less together go to one that is awake. */
 export const WAKE_MICROSECONDS = 50;
 
+/** About what a host spends on one call. Meanwhile, its worker runs the earlier ones. */
+const CALL_MICROSECONDS = 10;
+
+/** How much a task of this duration delays the next in its worker. Any delay beyond a wake-up counts the same. */
+export function backlogOf(us: number): number {
+  return Math.min(Math.max(0, Math.ceil(us - CALL_MICROSECONDS)), WAKE_MICROSECONDS + 1);
+}
+
 /** The work that a process gets in advance. It lasts while the sender handles other results, or waits for a core. */
 export const AHEAD_MS = 2 * WORKER_POLL_MS;
 

@@ -20,6 +20,7 @@ import { freeArguments, isPending, isSpent, isStored, isUnusable } from "../prot
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { Failure, failureOf, rejectResults } from "../protocol/failure.ts";
 import type { ActorAddress } from "../protocol/messages.ts";
+import { backlogOf } from "../protocol/pacing.ts";
 import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
 import { isCancelled } from "../state-machine/cancel.ts";
 import type { Effect, Event, JobFailure } from "../state-machine/events.ts";
@@ -313,7 +314,7 @@ export class Scheduler {
   /** Like `add`, without its checks. With `isAway`, the cluster chooses a node for the job. */
   submit(call: TaskCall, owner: number, parent?: number, isAway = false): Job {
     const job = new Job(++this.#lastNumber, call, owner, parent, parent ? this.jobs.get(parent) : undefined);
-    job.expectedUs = Math.min(job.expectedUs, Math.ceil(this.history.meanUsOf(call.task)));
+    job.expectedUs = backlogOf(this.history.meanUsOf(call.task));
     if (call.needs !== undefined && parent === undefined) this.#unpackProducers(call.needs, owner);
     if (call.needs === undefined) job.predecessor = this.#unreportedJob()?.number ?? 0;
     this.emit({ type: "submit", job, isAway, mayPack: !this.#planner?.plans(owner) });

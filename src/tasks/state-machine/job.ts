@@ -141,7 +141,7 @@ class TaskJob {
   hasLeftResults = false;
   /** Since when the job could have started. Undefined while it waits for other results. The host sets it. */
   queuedAt: number | undefined;
-  /** How long the job's task usually takes, in whole microseconds. The host may lower it before the job is assigned. */
+  /** The `backlogOf` the usual duration of its task. The host may lower it before the job is assigned. */
   expectedUs = WAKE_MICROSECONDS + 1;
   /** The encoded result, if the worker has sent it instead of storing it. The host sets it. */
   reply: string | undefined;
