@@ -522,13 +522,17 @@ export class Scheduler {
     const { onRequest, versions } = this.#events;
     const onLargeResults = (job: Job, bytes: number) => this.planner.onLargeResults(job, bytes);
     const { record } = this.history;
+    const areOthersBusy = () => {
+      for (const other of this.state.workers.values()) if (other !== worker && other.jobs.size > 0) return true;
+      return false;
+    };
     const host: ProcessHost = {
       emit: this.emit,
       record,
       onRequest,
       onLargeResults,
       versions,
-      jobCount: () => this.count,
+      areOthersBusy,
     };
     if (this.state.config.isInline) {
       this.inline = new InlineWorker(inlineStore!, open.origin, worker, host);

@@ -33,8 +33,8 @@ const MIN_BURST = 8;
 export interface ProcessHost extends ExecutorHost {
   /** Called when a task sends a request. */
   readonly onRequest: (message: FromClient, from: WorkerProcess) => void;
-  /** The number of unfinished tasks in the pool. */
-  jobCount(): number;
+  /** Whether any other worker has jobs. */
+  areOthersBusy(): boolean;
   readonly versions?: VersionHost | undefined;
 }
 
@@ -119,8 +119,7 @@ export class WorkerProcess implements Executor {
     // The reports of the previous exchange may still be on their way.
     const isQuick = this.#worker.expectedUs <= WAKE_MICROSECONDS || (this.#sent.size <= 2 && jobs.length === 1);
     // A thread that polls for several workers would compete with them for the cores.
-    const isOnly = this.#host.jobCount() === this.#sent.size;
-    if (isQuick && isOnly && attachmentOf(this.#store).waits.usesPoller) this.#child.expectReply();
+    if (isQuick && attachmentOf(this.#store).waits.usesPoller && !this.#host.areOthersBusy()) this.#child.expectReply();
   }
 
   #stampsFor(jobs: readonly Job[], { code }: VersionHost): Record<string, readonly Stamp[]> | undefined {

@@ -1,6 +1,7 @@
 import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { startInterval, startTimeout } from "../../runtime/time/clock.ts";
+import { isFulfilled } from "../../runtime/values/values.ts";
 import { attachmentOf, inspectorOf, pendingOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { OVERFLOWS, withSpaceTimeout } from "../../store/wait/wait-options.ts";
@@ -86,7 +87,9 @@ export async function putWhenFits(
 ): Promise<MeasuredObject | undefined> {
   const wait = { timeout: STREAM_SPACE_TIMEOUT_MS, signal, [OVERFLOWS]: true };
   try {
-    return await watchWait(store, valuesOf(store).writer.putAsync(value, wait, false), used);
+    const put = valuesOf(store).writer.putAsync(value, wait, false);
+    // The timers of a wait take longer than the put of a small value.
+    return await (isFulfilled(put) ? put : watchWait(store, put, used));
   } catch (error) {
     if (signal.aborted) return undefined;
     throw error;
