@@ -1,3 +1,4 @@
+import { isThrowSite } from "../../runtime/values/throw-site.ts";
 import { inspect } from "../../runtime/values/values.ts";
 import { attempt } from "../attempt.ts";
 
@@ -68,15 +69,6 @@ function propertiesOf(error: Error): string {
     return value === undefined || isLink(key, value) ? [] : `  ${key}: ${inspect(value, { depth: 1, compact: true })}`;
   });
   return lines.join("\n");
-}
-
-/** Whether an error's `line` or `column` is JavaScriptCore's own: a number that the stack trace does not contradict. */
-export function isThrowSite(error: object, key: string): boolean {
-  const { stack, sourceURL, [key]: position } = error as Record<string, unknown>;
-  if (typeof position !== "number") return false;
-  const afterFile = typeof stack === "string" ? stack.split(`${sourceURL}:`, 2)[1] : undefined;
-  const named = /^(?<line>\d+)(?::(?<column>\d+))?/.exec(afterFile ?? "")?.groups?.[key];
-  return named === undefined || +named === position;
 }
 
 function textOf(value: unknown): string {

@@ -1,7 +1,7 @@
 import { attempt } from "../../base/attempt.ts";
-import { isThrowSite } from "../../base/text/error-chain.ts";
 import { isPrototypeOfErrorCode, ORIGIN } from "../../runtime/values/error-codes.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
+import { isThrowSite } from "../../runtime/values/throw-site.ts";
 import {
   accepts,
   currentClass,
