@@ -90,7 +90,7 @@ export class StoreInternals implements ValueHome {
     this.resolver = new Resolver(segment, codec, refs, this, this.spilled, gc);
     this.pendingReads = new PendingReads(segment, this.resolver, new Readiness(segment, refs), waits, gc);
     this.objectWriter = new ObjectWriter(this);
-    this.writer = new Writer(segment, codec, refs, reclaimer, this.objectWriter);
+    this.writer = new Writer(segment, codec, refs, reclaimer, this.objectWriter, this.lock);
     this.pending = new PendingObjects(this, this.objectWriter);
     this.drafts = new Drafts(segment, codec, refs, reclaimer, gc);
     this.exports = new Exports(segment, refs, reclaimer);

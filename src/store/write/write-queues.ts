@@ -1,8 +1,10 @@
 import type { AsyncLocalStorage } from "node:async_hooks";
 import type { Eager } from "../../base/async/eager.ts";
 import { isThenable } from "../../base/async/race.ts";
+import { TimedOutError } from "../../base/errors.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { SLOW_UPDATE_MS } from "../timeouts.ts";
+import type { LockGate } from "../wait/lock-gate.ts";
 import { countAsWait } from "../wait/thread-waits.ts";
 import { checkSignal, type WaitOptions, within } from "../wait/wait-options.ts";
 
@@ -30,16 +32,18 @@ export class WriteQueues {
   /** If false, each write has a queue to itself. */
   isOrdered = true;
   readonly #store: string;
+  readonly #lock: LockGate;
   /** The last write in the queue of each name. */
   readonly #tails = new Map<string, QueuedWrite>();
 
-  constructor(store: string) {
+  constructor(store: string, lock: LockGate) {
     this.#store = store;
+    this.#lock = lock;
   }
 
   /** The caller must dispose of the result when it has written the name, or has failed. */
   enter(name: string): QueuedWrite {
-    return new QueuedWrite(this.#store, this.isOrdered ? this.#tails : new Map(), name);
+    return new QueuedWrite(this.#store, this.#lock, this.isOrdered ? this.#tails : new Map(), name);
   }
 
   /** Fails the writes that are waiting. */
@@ -52,6 +56,7 @@ export class WriteQueues {
 /** A write's place in the queue of its name. */
 export class QueuedWrite implements Disposable {
   readonly #store: string;
+  readonly #lock: LockGate;
   readonly #tails: Map<string, QueuedWrite>;
   readonly #name: string;
   /** The function that has started this write, and may be awaiting it. */
@@ -65,8 +70,9 @@ export class QueuedWrite implements Disposable {
   #changed: PromiseWithResolvers<void> | undefined;
   #closed: Error | undefined;
 
-  constructor(store: string, tails: Map<string, QueuedWrite>, name: string) {
+  constructor(store: string, lock: LockGate, tails: Map<string, QueuedWrite>, name: string) {
     this.#store = store;
+    this.#lock = lock;
     this.#tails = tails;
     this.#name = name;
     this.#previous = tails.get(name);
@@ -92,7 +98,10 @@ export class QueuedWrite implements Disposable {
       const what = `waiting for earlier writes to ${JSON.stringify(this.#name)}`;
       // The context cannot show every function that awaits this write: it may do so through a task or a shared promise.
       const limit = deadline ?? blocker.#overdueAt;
-      yield countAsWait(within(blocker.#changed.promise, what, options, limit, this.#store, REMEDY));
+      // If the earlier writes wait for a stuck lock, its holder is the cause.
+      yield countAsWait(within(blocker.#changed.promise, what, options, limit, this.#store, REMEDY)).catch(error => {
+        throw (error instanceof TimedOutError && this.#lock.error) || error;
+      });
     }
     if (this.#closed) throw this.#closed;
     checkSignal(options, this.#store);

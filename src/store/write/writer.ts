@@ -19,6 +19,7 @@ import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
 import type { DroppedRefs } from "../space/dropped-refs.ts";
 import type { SpaceReclaimer } from "../space/space-reclaimer.ts";
+import type { LockGate } from "../wait/lock-gate.ts";
 import { checkSignal, KEEPS_BUFFERS, RENEWS, type SpaceOptions, timeoutOf, within } from "../wait/wait-options.ts";
 import { type MeasuredObject, type ObjectWriter, objectOf } from "./object-writer.ts";
 import type { Publisher } from "./publisher.ts";
@@ -78,8 +79,15 @@ export class Writer {
   readonly #objects: ObjectWriter;
   readonly #memory = new MessageMemory();
 
-  constructor(segment: Segment, codec: ObjectCodec, refs: Refs, reclaimer: SpaceReclaimer, objects: ObjectWriter) {
-    this.queues = new WriteQueues(segment.name);
+  constructor(
+    segment: Segment,
+    codec: ObjectCodec,
+    refs: Refs,
+    reclaimer: SpaceReclaimer,
+    objects: ObjectWriter,
+    lock: LockGate,
+  ) {
+    this.queues = new WriteQueues(segment.name, lock);
     this.#segment = segment;
     this.#core = segment.core;
     this.#at = segment.at;
