@@ -121,10 +121,10 @@ async function metricsOf(checkout: string): Promise<string[]> {
       },
     ],
   };
-  const state = zeros({ config: zeros({ resources: {} }), workers: new Map(), jobs: new Map() });
-  const scheduler = { state, backlog: zeros({ owners: () => [] }) };
-  const progress = { waiting: 0, running: 0, done: 0, failed: 0 };
-  const host = { progress, actors: [], scheduler };
+  const state = zeros({ config: zeros({ resources: {} }), workers: new Map(), jobs: new Map(), actorJobs: [] });
+  const scheduler = { state, history: { journal: zeros() } };
+  const calls = [zeros({ name: "add", done: 1, durations: [1].values() })];
+  const host = { countByName: () => calls, actors: [], actorRegistry: { groups: [] }, scheduler };
   const context = {
     housekeeping: { list: async () => Buffer.from(JSON.stringify(activity)) },
     startedMs: 0,
