@@ -4,6 +4,7 @@ import { DecodeError, EncodeError, isStoredError } from "../../codec/wire/errors
 import { isGone } from "../../native/failure.ts";
 import { BUFFER_THRESHOLD } from "../../object/object-encoder.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
+import { randomUuid } from "../../runtime/values/random.ts";
 import { attachmentOf, refsOf, valuesOf } from "../../store/access.ts";
 import { countAsWait } from "../../store/wait/thread-waits.ts";
 import { bytesHere, errorIn, freeArguments, isPending, isUnfinished, type ListSource } from "../protocol/arguments.ts";
@@ -128,7 +129,7 @@ export class MapCall {
     const maxBytes = Math.min(JOURNAL.maxBytes, JOURNAL.share * attachmentOf(store).segment.capacityMiB * 2 ** 20);
     const bytes = Math.min(JOURNAL.bytesPerItem * packed.length, maxBytes);
     // Other nodes cannot reach a journal, so a cluster has chunks only of tasks that may run again.
-    const name = packed.length > 1 && !refsOf(store).isNode ? crypto.randomUUID() : undefined;
+    const name = packed.length > 1 && !refsOf(store).isNode ? randomUuid() : undefined;
     const journal = name === undefined ? undefined : Journal.open(store, name, bytes);
     if (name !== undefined && journal === undefined) return await this.#runPiece(packed.slice(0, 1), start);
     let results: Packed[];
