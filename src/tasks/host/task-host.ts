@@ -157,7 +157,8 @@ export class TaskHost {
         if (call.loan?.isRetryable) this.observer?.onGroupCallEnd(call);
         this.countCall(client, hasFailed);
         // Even a freed object takes an entry of the object table while there are refs to it.
-        if (isReceived || this.#ownsResults) for (const ref of [args, result]) this.release(ref);
+        if (args.handle !== null) this.release(args);
+        if (isReceived || this.#ownsResults) this.release(result);
       },
       onRequest: (message, child, actor) => {
         // Attribute an actor's output and child actors to the client that created it, and its tasks to no client (0).
