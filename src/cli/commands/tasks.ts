@@ -30,7 +30,7 @@ export const tasks = taskCommand("tasks", {
   ],
 })
   .option("--cancel <ID...>", "cancel these tasks; the ref of a task's result also works")
-  .option("--limit <N>", "list at most N tasks (default: 1000)", count("--limit"))
+  .option("--limit <N>", `list at most N tasks (default: ${DEFAULT_LIMIT})`, count("--limit"))
   .action(async (options: Options) => {
     if (options.cancel === undefined) return await list(options);
     if (options.limit !== undefined) throw new UsageError("--limit does not apply to --cancel");
@@ -53,7 +53,8 @@ function printTable(columns: string[], rows: (string | number)[][]): void {
 }
 
 async function list(options: Options): Promise<void> {
-  const report = await reportOf(options, options.limit);
+  const { limit = DEFAULT_LIMIT } = options;
+  const report = await reportOf(options, limit);
   if (options.json) {
     const { actors: _actors, ...rest } = report;
     printJson(rest);
@@ -96,6 +97,5 @@ async function list(options: Options): Promise<void> {
     id,
   ]);
   print(`\n${printableTable(["TASK", "STATE", "WORKER", "AGE", "ID"], rows)}`);
-  if (found.length === (options.limit ?? DEFAULT_LIMIT) && found.length < waiting + running)
-    print("… and more: use --limit");
+  if (found.length === limit && found.length < waiting + running) print("… and more: use --limit");
 }

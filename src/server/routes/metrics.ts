@@ -110,9 +110,10 @@ function taskMetrics(hosts: ReadonlyMap<string, TaskHost>): Metric[] {
   const oldest = "How long the oldest queued task has been ready to start; 0 if there is none";
   const byTask = (read: (row: CallReport) => number | null, labels = {}) =>
     reports.flatMap(({ store, calls }) =>
-      calls.flatMap((row): Series[] =>
-        read(row) === null ? [] : [[{ store, task: row.task, ...labels }, read(row)!]],
-      ),
+      calls.flatMap((row): Series[] => {
+        const value = read(row);
+        return value === null ? [] : [[{ store, task: row.task, ...labels }, value]];
+      }),
     );
   const unfinished = (["waiting", "running"] as const).flatMap(state => byTask(row => row[state], { state }));
   const outcomes = ["succeeded", "failed", "cancelled"] as const;

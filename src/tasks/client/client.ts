@@ -537,7 +537,7 @@ export abstract class PoolClient implements TaskPool {
     };
     return {
       workers: () => concurrency,
-      listOf: (items, packing) => withContext(items, context, packing ? { ...common, ...packing } : common),
+      listOf: (items, packing) => withContext(items, context, common, packing),
       submit,
       isNamed: name => name === method || name.endsWith(`.${method}`),
       isGenerator,

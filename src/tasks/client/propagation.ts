@@ -76,8 +76,14 @@ export function captureContext(): Captured | undefined {
   return captured.length === 0 ? undefined : captured;
 }
 
-export function withContext(args: readonly unknown[], context: Captured | undefined, extras?: object): ArgumentList {
-  return (context ?? extras) === undefined ? args : Object.assign([...args], context && { context }, extras);
+export function withContext(
+  args: readonly unknown[],
+  context: Captured | undefined,
+  extras?: object,
+  packing?: PackedList,
+): ArgumentList {
+  if ((context ?? extras ?? packing) === undefined) return args;
+  return Object.assign([...args], context && { context }, extras, packing);
 }
 
 /**

@@ -169,12 +169,11 @@ export class TaskCalls {
   ): (args: readonly unknown[], packing?: PackedList) => ArgumentList {
     const context = captureContext();
     const extras = shared ? { shared } : returns === 1 ? { returns } : undefined;
-    if (!task.options.code)
-      return (args, packing) => withContext(args, context, packing ? { ...extras, ...packing } : extras);
+    if (!task.options.code) return (args, packing) => withContext(args, context, extras, packing);
     const code = this.#functions.put(this.#pool.store, task);
     // Later calls of a `map` need the captured refs, even if the caller disposes of its own.
     if (Array.isArray(code)) for (const ref of code) holds?.use(ref[RETAIN_REFERENCE]());
-    return (args, packing) => withContext([code, ...args], context, packing ? { ...extras, ...packing } : extras);
+    return (args, packing) => withContext([code, ...args], context, extras, packing);
   }
 
   // Whether a call's arguments may be pending, remote or spilled when its turn comes. Other calls can be packed.

@@ -41,6 +41,7 @@ import {
   type TaskCall,
 } from "../protocol/task-call.ts";
 import type { Scheduler } from "../scheduler/scheduler.ts";
+import { outcomeOfError } from "../scheduler/task-history.ts";
 import { ActorState } from "../state-machine/actor.ts";
 import { isFinal, type Job } from "../state-machine/job.ts";
 import { ACTOR_STOP_GRACE_MS, DRAIN_POLL_MS, REMOTE_ACTOR_STOP_MS } from "../timeouts.ts";
@@ -630,7 +631,7 @@ export function refuseCall({ store, scheduler, onFinished }: ActorServices, call
   const [task, { result }] = [`${ended.type}.${call.method}`, call];
   const failure = actorGone(task, ended);
   rejectResults(store, resultsOf(call), failure);
-  const outcome = ended.isRequested ? "cancelled" : "failed";
+  const outcome = outcomeOfError(ended);
   scheduler.history.countMethod({ task, outcome, pid: 0, result, error: errorTextOf(failure) });
   freeArguments(store, call.args);
   onFinished(call, outcome === "failed");

@@ -17,7 +17,7 @@ import {
 import { CONSTRUCTOR_CALL, type MethodRun, type RefWords } from "../protocol/messages.ts";
 import { type MethodCall, resultsOf } from "../protocol/task-call.ts";
 import type { Scheduler } from "../scheduler/scheduler.ts";
-import type { CallCounter, CallOutcome, TaskHistory } from "../scheduler/task-history.ts";
+import { type CallCounter, type CallOutcome, outcomeOfError, type TaskHistory } from "../scheduler/task-history.ts";
 import type { ActorState, QueuedCall } from "../state-machine/actor.ts";
 
 /** A batch of this many calls is sent immediately, so that the actor can work while the caller submits more. */
@@ -38,10 +38,6 @@ export interface Call extends QueuedCall {
 /** Whether a call has its value or error, or has lost its result. The actor may not have reported it yet. */
 export function hasResult(store: GatedStore, { hasReplied, request }: Call): boolean {
   return hasReplied || !isPending(store, request.result);
-}
-
-function outcomeOfError({ isRequested }: { readonly isRequested?: boolean | undefined }): CallOutcome {
-  return isRequested ? "cancelled" : "failed";
 }
 
 export interface QueueEvents {

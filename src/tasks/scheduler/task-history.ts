@@ -64,6 +64,10 @@ export interface Journal {
   forget(job: Job): void;
 }
 
+export function outcomeOfError({ isRequested }: { readonly isRequested?: boolean | undefined }): CallOutcome {
+  return isRequested ? "cancelled" : "failed";
+}
+
 export function outcomeOfJob({ state, wasCancelled }: Job): CallOutcome {
   return state === "done" ? state : wasCancelled ? "cancelled" : "failed";
 }
