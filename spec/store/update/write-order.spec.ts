@@ -318,7 +318,7 @@ describe("a function that writes its own name", () => {
     let skippedMs = 0;
     using _clock = useClock({ ...realClock, now: () => realClock.now() + skippedMs });
     const change = () => {
-      // Turns become so long that a nested update would never get one.
+      // Advance the clock, so that the outer turn outlasts the test: a nested update that waited for it would hang.
       skippedMs += 60_000;
       return andThen(write(store, other), 0);
     };

@@ -27,6 +27,7 @@ onEachPool((poolOf, kind) => {
   const stages = (count: number, source: AsyncIterable<unknown>): AsyncGenerator<unknown> =>
     count === 1 ? poolOf().mapIterable(same, source) : poolOf().mapIterable(same, stages(count - 1, source));
 
+  // Only this kind has its timers on the loop's thread, and the generator on another.
   test.if(kind === "a pool")(
     "a generator's timeout excludes a pause that begins while the loop blocks the pool's thread",
     async () => {
@@ -46,6 +47,7 @@ onEachPool((poolOf, kind) => {
     writeFileSync(gate, "");
   }, 60_000);
 
+  // It needs a process to kill, and takes several seconds, so one kind of pool runs it.
   test.if(kind === "a pool")(
     "a stuck item does not take with it a generator that waits for the loop",
     async () => {
